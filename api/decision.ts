@@ -15,7 +15,6 @@ export const denialReasons = {
   labels_unknown: dropReasons.labels_unknown,
   spoofed: dropReasons.spoofed,
   forged_source: dropReasons.forged_source,
-  misaddressed: dropReasons.misaddressed,
   isolated: dropReasons.isolated,
   not_exposed: dropReasons.not_exposed,
   no_gateway: dropReasons.no_gateway,
@@ -27,7 +26,6 @@ export const denialReasons = {
   no_return_route: "the client's packets arrive, but the replies are lost. The server is not protected",
   no_address: "the sender has no address of the destination's IP family",
   no_receiver: "no container or host has the destination address",
-  no_path: "the other host is not reachable",
 } as const;
 export type DenialReason = keyof typeof denialReasons;
 
@@ -41,7 +39,7 @@ export const unknownReasons = {
 export type UnknownReason = keyof typeof unknownReasons;
 
 /** The features that rewrite a connection's destination. */
-const translators = ["service", "publish", "runtime_port", "route", "recorded"] as const;
+const translators = ["service", "publish", "runtime_port", "recorded"] as const;
 export type Translator = (typeof translators)[number];
 
 const codesOf = <Code extends string>(meanings: Readonly<Record<Code, string>>) =>

@@ -1527,7 +1527,7 @@ paths:
                                 client: {type: string, description: "The source address after NAT, as far as the packet got."}
                                 translatedBy:
                                   type: array
-                                  items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                  items: {enum: [service, publish, runtime_port, recorded], type: string}
                                   description: The features that rewrote the destination, in order.
                                 hops:
                                   type: array
@@ -1606,7 +1606,6 @@ paths:
                                             labels_unknown,
                                             spoofed,
                                             forged_source,
-                                            misaddressed,
                                             isolated,
                                             not_exposed,
                                             no_gateway,
@@ -1617,8 +1616,7 @@ paths:
                                             no_route,
                                             no_return_route,
                                             no_address,
-                                            no_receiver,
-                                            no_path
+                                            no_receiver
                                           ]
                                         type: string
                                         description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
@@ -1626,20 +1624,18 @@ paths:
                                           `labels_unknown`: the container is cut off until its labels are known.
                                           `spoofed`: a container used a source address or a role that it was not given.
                                           `forged_source`: its source address cannot come from that interface or that
-                                          program. `misaddressed`: it is not for the container or the host that it
-                                          reached, or is an ICMP error about a packet from another address. `isolated`:
-                                          networks are separate. `not_exposed`: only weave expose and routes connect the
-                                          mesh with a host and its other networks. `no_gateway`: no announced route
-                                          allows it, or a published port or a service has no container.
-                                          `private_client`: a client of a published port has a private address and needs
-                                          --masquerade, or has no return route by its interface. `local_only`: its
-                                          protocol or address must stay on one host or link. `loop`: it would circle, or
-                                          carry a tunnel inside itself. `confined`: an admin has confined a host to
-                                          other networks or routes. `no_route`: the sender or its host has no route to
-                                          the destination. `no_return_route`: the client's packets arrive, but the
-                                          replies are lost. The server is not protected. `no_address`: the sender has no
-                                          address of the destination's IP family. `no_receiver`: no container or host
-                                          has the destination address. `no_path`: the other host is not reachable."
+                                          program. `isolated`: networks are separate. `not_exposed`: only weave expose
+                                          and routes connect the mesh with a host and its other networks. `no_gateway`:
+                                          no announced route allows it, or a published port or a service has no
+                                          container. `private_client`: a client of a published port has a private
+                                          address and needs --masquerade, or has no return route by its interface.
+                                          `local_only`: its protocol or address must stay on one host or link. `loop`:
+                                          it would circle, or carry a tunnel inside itself. `confined`: an admin has
+                                          confined a host to other networks or routes. `no_route`: the sender or its
+                                          host has no route to the destination. `no_return_route`: the client's packets
+                                          arrive, but the replies are lost. The server is not protected. `no_address`:
+                                          the sender has no address of the destination's IP family. `no_receiver`: no
+                                          container or host has the destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -1663,7 +1659,6 @@ paths:
                                       labels_unknown,
                                       spoofed,
                                       forged_source,
-                                      misaddressed,
                                       isolated,
                                       not_exposed,
                                       no_gateway,
@@ -1674,28 +1669,25 @@ paths:
                                       no_route,
                                       no_return_route,
                                       no_address,
-                                      no_receiver,
-                                      no_path
+                                      no_receiver
                                     ]
                                   type: string
                                   description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
                                     `egress_label`: the sender's label weave.egress does not permit it.
                                     `labels_unknown`: the container is cut off until its labels are known. `spoofed`: a
                                     container used a source address or a role that it was not given. `forged_source`:
-                                    its source address cannot come from that interface or that program. `misaddressed`:
-                                    it is not for the container or the host that it reached, or is an ICMP error about a
-                                    packet from another address. `isolated`: networks are separate. `not_exposed`: only
-                                    weave expose and routes connect the mesh with a host and its other networks.
-                                    `no_gateway`: no announced route allows it, or a published port or a service has no
-                                    container. `private_client`: a client of a published port has a private address and
-                                    needs --masquerade, or has no return route by its interface. `local_only`: its
-                                    protocol or address must stay on one host or link. `loop`: it would circle, or carry
-                                    a tunnel inside itself. `confined`: an admin has confined a host to other networks
-                                    or routes. `no_route`: the sender or its host has no route to the destination.
-                                    `no_return_route`: the client's packets arrive, but the replies are lost. The server
-                                    is not protected. `no_address`: the sender has no address of the destination's IP
-                                    family. `no_receiver`: no container or host has the destination address. `no_path`:
-                                    the other host is not reachable."
+                                    its source address cannot come from that interface or that program. `isolated`:
+                                    networks are separate. `not_exposed`: only weave expose and routes connect the mesh
+                                    with a host and its other networks. `no_gateway`: no announced route allows it, or a
+                                    published port or a service has no container. `private_client`: a client of a
+                                    published port has a private address and needs --masquerade, or has no return route
+                                    by its interface. `local_only`: its protocol or address must stay on one host or
+                                    link. `loop`: it would circle, or carry a tunnel inside itself. `confined`: an admin
+                                    has confined a host to other networks or routes. `no_route`: the sender or its host
+                                    has no route to the destination. `no_return_route`: the client's packets arrive, but
+                                    the replies are lost. The server is not protected. `no_address`: the sender has no
+                                    address of the destination's IP family. `no_receiver`: no container or host has the
+                                    destination address."
                                 host:
                                   type: object
                                   properties: {id: {type: string}, name: {type: string}}
@@ -1716,7 +1708,7 @@ paths:
                                 client: {type: string, description: "The source address after NAT, as far as the packet got."}
                                 translatedBy:
                                   type: array
-                                  items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                  items: {enum: [service, publish, runtime_port, recorded], type: string}
                                   description: The features that rewrote the destination, in order.
                                 hops:
                                   type: array
@@ -1795,7 +1787,6 @@ paths:
                                             labels_unknown,
                                             spoofed,
                                             forged_source,
-                                            misaddressed,
                                             isolated,
                                             not_exposed,
                                             no_gateway,
@@ -1806,8 +1797,7 @@ paths:
                                             no_route,
                                             no_return_route,
                                             no_address,
-                                            no_receiver,
-                                            no_path
+                                            no_receiver
                                           ]
                                         type: string
                                         description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
@@ -1815,20 +1805,18 @@ paths:
                                           `labels_unknown`: the container is cut off until its labels are known.
                                           `spoofed`: a container used a source address or a role that it was not given.
                                           `forged_source`: its source address cannot come from that interface or that
-                                          program. `misaddressed`: it is not for the container or the host that it
-                                          reached, or is an ICMP error about a packet from another address. `isolated`:
-                                          networks are separate. `not_exposed`: only weave expose and routes connect the
-                                          mesh with a host and its other networks. `no_gateway`: no announced route
-                                          allows it, or a published port or a service has no container.
-                                          `private_client`: a client of a published port has a private address and needs
-                                          --masquerade, or has no return route by its interface. `local_only`: its
-                                          protocol or address must stay on one host or link. `loop`: it would circle, or
-                                          carry a tunnel inside itself. `confined`: an admin has confined a host to
-                                          other networks or routes. `no_route`: the sender or its host has no route to
-                                          the destination. `no_return_route`: the client's packets arrive, but the
-                                          replies are lost. The server is not protected. `no_address`: the sender has no
-                                          address of the destination's IP family. `no_receiver`: no container or host
-                                          has the destination address. `no_path`: the other host is not reachable."
+                                          program. `isolated`: networks are separate. `not_exposed`: only weave expose
+                                          and routes connect the mesh with a host and its other networks. `no_gateway`:
+                                          no announced route allows it, or a published port or a service has no
+                                          container. `private_client`: a client of a published port has a private
+                                          address and needs --masquerade, or has no return route by its interface.
+                                          `local_only`: its protocol or address must stay on one host or link. `loop`:
+                                          it would circle, or carry a tunnel inside itself. `confined`: an admin has
+                                          confined a host to other networks or routes. `no_route`: the sender or its
+                                          host has no route to the destination. `no_return_route`: the client's packets
+                                          arrive, but the replies are lost. The server is not protected. `no_address`:
+                                          the sender has no address of the destination's IP family. `no_receiver`: no
+                                          container or host has the destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -1869,7 +1857,6 @@ paths:
                                           labels_unknown,
                                           spoofed,
                                           forged_source,
-                                          misaddressed,
                                           isolated,
                                           not_exposed,
                                           no_gateway,
@@ -1880,8 +1867,7 @@ paths:
                                           no_route,
                                           no_return_route,
                                           no_address,
-                                          no_receiver,
-                                          no_path
+                                          no_receiver
                                         ]
                                       type: string
                                       description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
@@ -1889,20 +1875,18 @@ paths:
                                         `labels_unknown`: the container is cut off until its labels are known.
                                         `spoofed`: a container used a source address or a role that it was not given.
                                         `forged_source`: its source address cannot come from that interface or that
-                                        program. `misaddressed`: it is not for the container or the host that it
-                                        reached, or is an ICMP error about a packet from another address. `isolated`:
-                                        networks are separate. `not_exposed`: only weave expose and routes connect the
-                                        mesh with a host and its other networks. `no_gateway`: no announced route allows
-                                        it, or a published port or a service has no container. `private_client`: a
-                                        client of a published port has a private address and needs --masquerade, or has
-                                        no return route by its interface. `local_only`: its protocol or address must
-                                        stay on one host or link. `loop`: it would circle, or carry a tunnel inside
-                                        itself. `confined`: an admin has confined a host to other networks or routes.
-                                        `no_route`: the sender or its host has no route to the destination.
-                                        `no_return_route`: the client's packets arrive, but the replies are lost. The
-                                        server is not protected. `no_address`: the sender has no address of the
-                                        destination's IP family. `no_receiver`: no container or host has the destination
-                                        address. `no_path`: the other host is not reachable."
+                                        program. `isolated`: networks are separate. `not_exposed`: only weave expose and
+                                        routes connect the mesh with a host and its other networks. `no_gateway`: no
+                                        announced route allows it, or a published port or a service has no container.
+                                        `private_client`: a client of a published port has a private address and needs
+                                        --masquerade, or has no return route by its interface. `local_only`: its
+                                        protocol or address must stay on one host or link. `loop`: it would circle, or
+                                        carry a tunnel inside itself. `confined`: an admin has confined a host to other
+                                        networks or routes. `no_route`: the sender or its host has no route to the
+                                        destination. `no_return_route`: the client's packets arrive, but the replies are
+                                        lost. The server is not protected. `no_address`: the sender has no address of
+                                        the destination's IP family. `no_receiver`: no container or host has the
+                                        destination address."
                                     host:
                                       type: object
                                       properties: {id: {type: string}, name: {type: string}}
@@ -1925,7 +1909,7 @@ paths:
                                 client: {type: string, description: "The source address after NAT, as far as the packet got."}
                                 translatedBy:
                                   type: array
-                                  items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                  items: {enum: [service, publish, runtime_port, recorded], type: string}
                                   description: The features that rewrote the destination, in order.
                                 hops:
                                   type: array
@@ -2004,7 +1988,6 @@ paths:
                                             labels_unknown,
                                             spoofed,
                                             forged_source,
-                                            misaddressed,
                                             isolated,
                                             not_exposed,
                                             no_gateway,
@@ -2015,8 +1998,7 @@ paths:
                                             no_route,
                                             no_return_route,
                                             no_address,
-                                            no_receiver,
-                                            no_path
+                                            no_receiver
                                           ]
                                         type: string
                                         description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
@@ -2024,20 +2006,18 @@ paths:
                                           `labels_unknown`: the container is cut off until its labels are known.
                                           `spoofed`: a container used a source address or a role that it was not given.
                                           `forged_source`: its source address cannot come from that interface or that
-                                          program. `misaddressed`: it is not for the container or the host that it
-                                          reached, or is an ICMP error about a packet from another address. `isolated`:
-                                          networks are separate. `not_exposed`: only weave expose and routes connect the
-                                          mesh with a host and its other networks. `no_gateway`: no announced route
-                                          allows it, or a published port or a service has no container.
-                                          `private_client`: a client of a published port has a private address and needs
-                                          --masquerade, or has no return route by its interface. `local_only`: its
-                                          protocol or address must stay on one host or link. `loop`: it would circle, or
-                                          carry a tunnel inside itself. `confined`: an admin has confined a host to
-                                          other networks or routes. `no_route`: the sender or its host has no route to
-                                          the destination. `no_return_route`: the client's packets arrive, but the
-                                          replies are lost. The server is not protected. `no_address`: the sender has no
-                                          address of the destination's IP family. `no_receiver`: no container or host
-                                          has the destination address. `no_path`: the other host is not reachable."
+                                          program. `isolated`: networks are separate. `not_exposed`: only weave expose
+                                          and routes connect the mesh with a host and its other networks. `no_gateway`:
+                                          no announced route allows it, or a published port or a service has no
+                                          container. `private_client`: a client of a published port has a private
+                                          address and needs --masquerade, or has no return route by its interface.
+                                          `local_only`: its protocol or address must stay on one host or link. `loop`:
+                                          it would circle, or carry a tunnel inside itself. `confined`: an admin has
+                                          confined a host to other networks or routes. `no_route`: the sender or its
+                                          host has no route to the destination. `no_return_route`: the client's packets
+                                          arrive, but the replies are lost. The server is not protected. `no_address`:
+                                          the sender has no address of the destination's IP family. `no_receiver`: no
+                                          container or host has the destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -2071,7 +2051,7 @@ paths:
                                   client: {type: string, description: "The source address after NAT, as far as the packet got."}
                                   translatedBy:
                                     type: array
-                                    items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                    items: {enum: [service, publish, runtime_port, recorded], type: string}
                                     description: The features that rewrote the destination, in order.
                                   hops:
                                     type: array
@@ -2150,7 +2130,6 @@ paths:
                                               labels_unknown,
                                               spoofed,
                                               forged_source,
-                                              misaddressed,
                                               isolated,
                                               not_exposed,
                                               no_gateway,
@@ -2161,8 +2140,7 @@ paths:
                                               no_route,
                                               no_return_route,
                                               no_address,
-                                              no_receiver,
-                                              no_path
+                                              no_receiver
                                             ]
                                           type: string
                                           description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
@@ -2170,21 +2148,18 @@ paths:
                                             `labels_unknown`: the container is cut off until its labels are known.
                                             `spoofed`: a container used a source address or a role that it was not
                                             given. `forged_source`: its source address cannot come from that interface
-                                            or that program. `misaddressed`: it is not for the container or the host
-                                            that it reached, or is an ICMP error about a packet from another address.
-                                            `isolated`: networks are separate. `not_exposed`: only weave expose and
-                                            routes connect the mesh with a host and its other networks. `no_gateway`: no
-                                            announced route allows it, or a published port or a service has no
-                                            container. `private_client`: a client of a published port has a private
-                                            address and needs --masquerade, or has no return route by its interface.
-                                            `local_only`: its protocol or address must stay on one host or link. `loop`:
-                                            it would circle, or carry a tunnel inside itself. `confined`: an admin has
-                                            confined a host to other networks or routes. `no_route`: the sender or its
-                                            host has no route to the destination. `no_return_route`: the client's
-                                            packets arrive, but the replies are lost. The server is not protected.
-                                            `no_address`: the sender has no address of the destination's IP family.
-                                            `no_receiver`: no container or host has the destination address. `no_path`:
-                                            the other host is not reachable."
+                                            or that program. `isolated`: networks are separate. `not_exposed`: only
+                                            weave expose and routes connect the mesh with a host and its other networks.
+                                            `no_gateway`: no announced route allows it, or a published port or a service
+                                            has no container. `private_client`: a client of a published port has a
+                                            private address and needs --masquerade, or has no return route by its
+                                            interface. `local_only`: its protocol or address must stay on one host or
+                                            link. `loop`: it would circle, or carry a tunnel inside itself. `confined`:
+                                            an admin has confined a host to other networks or routes. `no_route`: the
+                                            sender or its host has no route to the destination. `no_return_route`: the
+                                            client's packets arrive, but the replies are lost. The server is not
+                                            protected. `no_address`: the sender has no address of the destination's IP
+                                            family. `no_receiver`: no container or host has the destination address."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
@@ -2208,7 +2183,6 @@ paths:
                                         labels_unknown,
                                         spoofed,
                                         forged_source,
-                                        misaddressed,
                                         isolated,
                                         not_exposed,
                                         no_gateway,
@@ -2219,8 +2193,7 @@ paths:
                                         no_route,
                                         no_return_route,
                                         no_address,
-                                        no_receiver,
-                                        no_path
+                                        no_receiver
                                       ]
                                     type: string
                                     description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
@@ -2228,19 +2201,18 @@ paths:
                                       `labels_unknown`: the container is cut off until its labels are known. `spoofed`:
                                       a container used a source address or a role that it was not given.
                                       `forged_source`: its source address cannot come from that interface or that
-                                      program. `misaddressed`: it is not for the container or the host that it reached,
-                                      or is an ICMP error about a packet from another address. `isolated`: networks are
-                                      separate. `not_exposed`: only weave expose and routes connect the mesh with a host
-                                      and its other networks. `no_gateway`: no announced route allows it, or a published
-                                      port or a service has no container. `private_client`: a client of a published port
-                                      has a private address and needs --masquerade, or has no return route by its
-                                      interface. `local_only`: its protocol or address must stay on one host or link.
-                                      `loop`: it would circle, or carry a tunnel inside itself. `confined`: an admin has
-                                      confined a host to other networks or routes. `no_route`: the sender or its host
-                                      has no route to the destination. `no_return_route`: the client's packets arrive,
-                                      but the replies are lost. The server is not protected. `no_address`: the sender
-                                      has no address of the destination's IP family. `no_receiver`: no container or host
-                                      has the destination address. `no_path`: the other host is not reachable."
+                                      program. `isolated`: networks are separate. `not_exposed`: only weave expose and
+                                      routes connect the mesh with a host and its other networks. `no_gateway`: no
+                                      announced route allows it, or a published port or a service has no container.
+                                      `private_client`: a client of a published port has a private address and needs
+                                      --masquerade, or has no return route by its interface. `local_only`: its protocol
+                                      or address must stay on one host or link. `loop`: it would circle, or carry a
+                                      tunnel inside itself. `confined`: an admin has confined a host to other networks
+                                      or routes. `no_route`: the sender or its host has no route to the destination.
+                                      `no_return_route`: the client's packets arrive, but the replies are lost. The
+                                      server is not protected. `no_address`: the sender has no address of the
+                                      destination's IP family. `no_receiver`: no container or host has the destination
+                                      address."
                                   host:
                                     type: object
                                     properties: {id: {type: string}, name: {type: string}}
@@ -2261,7 +2233,7 @@ paths:
                                   client: {type: string, description: "The source address after NAT, as far as the packet got."}
                                   translatedBy:
                                     type: array
-                                    items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                    items: {enum: [service, publish, runtime_port, recorded], type: string}
                                     description: The features that rewrote the destination, in order.
                                   hops:
                                     type: array
@@ -2340,7 +2312,6 @@ paths:
                                               labels_unknown,
                                               spoofed,
                                               forged_source,
-                                              misaddressed,
                                               isolated,
                                               not_exposed,
                                               no_gateway,
@@ -2351,8 +2322,7 @@ paths:
                                               no_route,
                                               no_return_route,
                                               no_address,
-                                              no_receiver,
-                                              no_path
+                                              no_receiver
                                             ]
                                           type: string
                                           description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
@@ -2360,21 +2330,18 @@ paths:
                                             `labels_unknown`: the container is cut off until its labels are known.
                                             `spoofed`: a container used a source address or a role that it was not
                                             given. `forged_source`: its source address cannot come from that interface
-                                            or that program. `misaddressed`: it is not for the container or the host
-                                            that it reached, or is an ICMP error about a packet from another address.
-                                            `isolated`: networks are separate. `not_exposed`: only weave expose and
-                                            routes connect the mesh with a host and its other networks. `no_gateway`: no
-                                            announced route allows it, or a published port or a service has no
-                                            container. `private_client`: a client of a published port has a private
-                                            address and needs --masquerade, or has no return route by its interface.
-                                            `local_only`: its protocol or address must stay on one host or link. `loop`:
-                                            it would circle, or carry a tunnel inside itself. `confined`: an admin has
-                                            confined a host to other networks or routes. `no_route`: the sender or its
-                                            host has no route to the destination. `no_return_route`: the client's
-                                            packets arrive, but the replies are lost. The server is not protected.
-                                            `no_address`: the sender has no address of the destination's IP family.
-                                            `no_receiver`: no container or host has the destination address. `no_path`:
-                                            the other host is not reachable."
+                                            or that program. `isolated`: networks are separate. `not_exposed`: only
+                                            weave expose and routes connect the mesh with a host and its other networks.
+                                            `no_gateway`: no announced route allows it, or a published port or a service
+                                            has no container. `private_client`: a client of a published port has a
+                                            private address and needs --masquerade, or has no return route by its
+                                            interface. `local_only`: its protocol or address must stay on one host or
+                                            link. `loop`: it would circle, or carry a tunnel inside itself. `confined`:
+                                            an admin has confined a host to other networks or routes. `no_route`: the
+                                            sender or its host has no route to the destination. `no_return_route`: the
+                                            client's packets arrive, but the replies are lost. The server is not
+                                            protected. `no_address`: the sender has no address of the destination's IP
+                                            family. `no_receiver`: no container or host has the destination address."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
@@ -2415,7 +2382,6 @@ paths:
                                             labels_unknown,
                                             spoofed,
                                             forged_source,
-                                            misaddressed,
                                             isolated,
                                             not_exposed,
                                             no_gateway,
@@ -2426,8 +2392,7 @@ paths:
                                             no_route,
                                             no_return_route,
                                             no_address,
-                                            no_receiver,
-                                            no_path
+                                            no_receiver
                                           ]
                                         type: string
                                         description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
@@ -2435,20 +2400,18 @@ paths:
                                           `labels_unknown`: the container is cut off until its labels are known.
                                           `spoofed`: a container used a source address or a role that it was not given.
                                           `forged_source`: its source address cannot come from that interface or that
-                                          program. `misaddressed`: it is not for the container or the host that it
-                                          reached, or is an ICMP error about a packet from another address. `isolated`:
-                                          networks are separate. `not_exposed`: only weave expose and routes connect the
-                                          mesh with a host and its other networks. `no_gateway`: no announced route
-                                          allows it, or a published port or a service has no container.
-                                          `private_client`: a client of a published port has a private address and needs
-                                          --masquerade, or has no return route by its interface. `local_only`: its
-                                          protocol or address must stay on one host or link. `loop`: it would circle, or
-                                          carry a tunnel inside itself. `confined`: an admin has confined a host to
-                                          other networks or routes. `no_route`: the sender or its host has no route to
-                                          the destination. `no_return_route`: the client's packets arrive, but the
-                                          replies are lost. The server is not protected. `no_address`: the sender has no
-                                          address of the destination's IP family. `no_receiver`: no container or host
-                                          has the destination address. `no_path`: the other host is not reachable."
+                                          program. `isolated`: networks are separate. `not_exposed`: only weave expose
+                                          and routes connect the mesh with a host and its other networks. `no_gateway`:
+                                          no announced route allows it, or a published port or a service has no
+                                          container. `private_client`: a client of a published port has a private
+                                          address and needs --masquerade, or has no return route by its interface.
+                                          `local_only`: its protocol or address must stay on one host or link. `loop`:
+                                          it would circle, or carry a tunnel inside itself. `confined`: an admin has
+                                          confined a host to other networks or routes. `no_route`: the sender or its
+                                          host has no route to the destination. `no_return_route`: the client's packets
+                                          arrive, but the replies are lost. The server is not protected. `no_address`:
+                                          the sender has no address of the destination's IP family. `no_receiver`: no
+                                          container or host has the destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -2471,7 +2434,7 @@ paths:
                                   client: {type: string, description: "The source address after NAT, as far as the packet got."}
                                   translatedBy:
                                     type: array
-                                    items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                    items: {enum: [service, publish, runtime_port, recorded], type: string}
                                     description: The features that rewrote the destination, in order.
                                   hops:
                                     type: array
@@ -2550,7 +2513,6 @@ paths:
                                               labels_unknown,
                                               spoofed,
                                               forged_source,
-                                              misaddressed,
                                               isolated,
                                               not_exposed,
                                               no_gateway,
@@ -2561,8 +2523,7 @@ paths:
                                               no_route,
                                               no_return_route,
                                               no_address,
-                                              no_receiver,
-                                              no_path
+                                              no_receiver
                                             ]
                                           type: string
                                           description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
@@ -2570,21 +2531,18 @@ paths:
                                             `labels_unknown`: the container is cut off until its labels are known.
                                             `spoofed`: a container used a source address or a role that it was not
                                             given. `forged_source`: its source address cannot come from that interface
-                                            or that program. `misaddressed`: it is not for the container or the host
-                                            that it reached, or is an ICMP error about a packet from another address.
-                                            `isolated`: networks are separate. `not_exposed`: only weave expose and
-                                            routes connect the mesh with a host and its other networks. `no_gateway`: no
-                                            announced route allows it, or a published port or a service has no
-                                            container. `private_client`: a client of a published port has a private
-                                            address and needs --masquerade, or has no return route by its interface.
-                                            `local_only`: its protocol or address must stay on one host or link. `loop`:
-                                            it would circle, or carry a tunnel inside itself. `confined`: an admin has
-                                            confined a host to other networks or routes. `no_route`: the sender or its
-                                            host has no route to the destination. `no_return_route`: the client's
-                                            packets arrive, but the replies are lost. The server is not protected.
-                                            `no_address`: the sender has no address of the destination's IP family.
-                                            `no_receiver`: no container or host has the destination address. `no_path`:
-                                            the other host is not reachable."
+                                            or that program. `isolated`: networks are separate. `not_exposed`: only
+                                            weave expose and routes connect the mesh with a host and its other networks.
+                                            `no_gateway`: no announced route allows it, or a published port or a service
+                                            has no container. `private_client`: a client of a published port has a
+                                            private address and needs --masquerade, or has no return route by its
+                                            interface. `local_only`: its protocol or address must stay on one host or
+                                            link. `loop`: it would circle, or carry a tunnel inside itself. `confined`:
+                                            an admin has confined a host to other networks or routes. `no_route`: the
+                                            sender or its host has no route to the destination. `no_return_route`: the
+                                            client's packets arrive, but the replies are lost. The server is not
+                                            protected. `no_address`: the sender has no address of the destination's IP
+                                            family. `no_receiver`: no container or host has the destination address."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
@@ -2687,7 +2645,7 @@ paths:
                                 client: {type: string, description: "The source address after NAT, as far as the packet got."}
                                 translatedBy:
                                   type: array
-                                  items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                  items: {enum: [service, publish, runtime_port, recorded], type: string}
                                   description: The features that rewrote the destination, in order.
                                 hops:
                                   type: array
@@ -2766,7 +2724,6 @@ paths:
                                             labels_unknown,
                                             spoofed,
                                             forged_source,
-                                            misaddressed,
                                             isolated,
                                             not_exposed,
                                             no_gateway,
@@ -2777,8 +2734,7 @@ paths:
                                             no_route,
                                             no_return_route,
                                             no_address,
-                                            no_receiver,
-                                            no_path
+                                            no_receiver
                                           ]
                                         type: string
                                         description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
@@ -2786,20 +2742,18 @@ paths:
                                           `labels_unknown`: the container is cut off until its labels are known.
                                           `spoofed`: a container used a source address or a role that it was not given.
                                           `forged_source`: its source address cannot come from that interface or that
-                                          program. `misaddressed`: it is not for the container or the host that it
-                                          reached, or is an ICMP error about a packet from another address. `isolated`:
-                                          networks are separate. `not_exposed`: only weave expose and routes connect the
-                                          mesh with a host and its other networks. `no_gateway`: no announced route
-                                          allows it, or a published port or a service has no container.
-                                          `private_client`: a client of a published port has a private address and needs
-                                          --masquerade, or has no return route by its interface. `local_only`: its
-                                          protocol or address must stay on one host or link. `loop`: it would circle, or
-                                          carry a tunnel inside itself. `confined`: an admin has confined a host to
-                                          other networks or routes. `no_route`: the sender or its host has no route to
-                                          the destination. `no_return_route`: the client's packets arrive, but the
-                                          replies are lost. The server is not protected. `no_address`: the sender has no
-                                          address of the destination's IP family. `no_receiver`: no container or host
-                                          has the destination address. `no_path`: the other host is not reachable."
+                                          program. `isolated`: networks are separate. `not_exposed`: only weave expose
+                                          and routes connect the mesh with a host and its other networks. `no_gateway`:
+                                          no announced route allows it, or a published port or a service has no
+                                          container. `private_client`: a client of a published port has a private
+                                          address and needs --masquerade, or has no return route by its interface.
+                                          `local_only`: its protocol or address must stay on one host or link. `loop`:
+                                          it would circle, or carry a tunnel inside itself. `confined`: an admin has
+                                          confined a host to other networks or routes. `no_route`: the sender or its
+                                          host has no route to the destination. `no_return_route`: the client's packets
+                                          arrive, but the replies are lost. The server is not protected. `no_address`:
+                                          the sender has no address of the destination's IP family. `no_receiver`: no
+                                          container or host has the destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -2823,7 +2777,6 @@ paths:
                                       labels_unknown,
                                       spoofed,
                                       forged_source,
-                                      misaddressed,
                                       isolated,
                                       not_exposed,
                                       no_gateway,
@@ -2834,28 +2787,25 @@ paths:
                                       no_route,
                                       no_return_route,
                                       no_address,
-                                      no_receiver,
-                                      no_path
+                                      no_receiver
                                     ]
                                   type: string
                                   description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
                                     `egress_label`: the sender's label weave.egress does not permit it.
                                     `labels_unknown`: the container is cut off until its labels are known. `spoofed`: a
                                     container used a source address or a role that it was not given. `forged_source`:
-                                    its source address cannot come from that interface or that program. `misaddressed`:
-                                    it is not for the container or the host that it reached, or is an ICMP error about a
-                                    packet from another address. `isolated`: networks are separate. `not_exposed`: only
-                                    weave expose and routes connect the mesh with a host and its other networks.
-                                    `no_gateway`: no announced route allows it, or a published port or a service has no
-                                    container. `private_client`: a client of a published port has a private address and
-                                    needs --masquerade, or has no return route by its interface. `local_only`: its
-                                    protocol or address must stay on one host or link. `loop`: it would circle, or carry
-                                    a tunnel inside itself. `confined`: an admin has confined a host to other networks
-                                    or routes. `no_route`: the sender or its host has no route to the destination.
-                                    `no_return_route`: the client's packets arrive, but the replies are lost. The server
-                                    is not protected. `no_address`: the sender has no address of the destination's IP
-                                    family. `no_receiver`: no container or host has the destination address. `no_path`:
-                                    the other host is not reachable."
+                                    its source address cannot come from that interface or that program. `isolated`:
+                                    networks are separate. `not_exposed`: only weave expose and routes connect the mesh
+                                    with a host and its other networks. `no_gateway`: no announced route allows it, or a
+                                    published port or a service has no container. `private_client`: a client of a
+                                    published port has a private address and needs --masquerade, or has no return route
+                                    by its interface. `local_only`: its protocol or address must stay on one host or
+                                    link. `loop`: it would circle, or carry a tunnel inside itself. `confined`: an admin
+                                    has confined a host to other networks or routes. `no_route`: the sender or its host
+                                    has no route to the destination. `no_return_route`: the client's packets arrive, but
+                                    the replies are lost. The server is not protected. `no_address`: the sender has no
+                                    address of the destination's IP family. `no_receiver`: no container or host has the
+                                    destination address."
                                 host:
                                   type: object
                                   properties: {id: {type: string}, name: {type: string}}
@@ -2876,7 +2826,7 @@ paths:
                                 client: {type: string, description: "The source address after NAT, as far as the packet got."}
                                 translatedBy:
                                   type: array
-                                  items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                  items: {enum: [service, publish, runtime_port, recorded], type: string}
                                   description: The features that rewrote the destination, in order.
                                 hops:
                                   type: array
@@ -2955,7 +2905,6 @@ paths:
                                             labels_unknown,
                                             spoofed,
                                             forged_source,
-                                            misaddressed,
                                             isolated,
                                             not_exposed,
                                             no_gateway,
@@ -2966,8 +2915,7 @@ paths:
                                             no_route,
                                             no_return_route,
                                             no_address,
-                                            no_receiver,
-                                            no_path
+                                            no_receiver
                                           ]
                                         type: string
                                         description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
@@ -2975,20 +2923,18 @@ paths:
                                           `labels_unknown`: the container is cut off until its labels are known.
                                           `spoofed`: a container used a source address or a role that it was not given.
                                           `forged_source`: its source address cannot come from that interface or that
-                                          program. `misaddressed`: it is not for the container or the host that it
-                                          reached, or is an ICMP error about a packet from another address. `isolated`:
-                                          networks are separate. `not_exposed`: only weave expose and routes connect the
-                                          mesh with a host and its other networks. `no_gateway`: no announced route
-                                          allows it, or a published port or a service has no container.
-                                          `private_client`: a client of a published port has a private address and needs
-                                          --masquerade, or has no return route by its interface. `local_only`: its
-                                          protocol or address must stay on one host or link. `loop`: it would circle, or
-                                          carry a tunnel inside itself. `confined`: an admin has confined a host to
-                                          other networks or routes. `no_route`: the sender or its host has no route to
-                                          the destination. `no_return_route`: the client's packets arrive, but the
-                                          replies are lost. The server is not protected. `no_address`: the sender has no
-                                          address of the destination's IP family. `no_receiver`: no container or host
-                                          has the destination address. `no_path`: the other host is not reachable."
+                                          program. `isolated`: networks are separate. `not_exposed`: only weave expose
+                                          and routes connect the mesh with a host and its other networks. `no_gateway`:
+                                          no announced route allows it, or a published port or a service has no
+                                          container. `private_client`: a client of a published port has a private
+                                          address and needs --masquerade, or has no return route by its interface.
+                                          `local_only`: its protocol or address must stay on one host or link. `loop`:
+                                          it would circle, or carry a tunnel inside itself. `confined`: an admin has
+                                          confined a host to other networks or routes. `no_route`: the sender or its
+                                          host has no route to the destination. `no_return_route`: the client's packets
+                                          arrive, but the replies are lost. The server is not protected. `no_address`:
+                                          the sender has no address of the destination's IP family. `no_receiver`: no
+                                          container or host has the destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -3029,7 +2975,6 @@ paths:
                                           labels_unknown,
                                           spoofed,
                                           forged_source,
-                                          misaddressed,
                                           isolated,
                                           not_exposed,
                                           no_gateway,
@@ -3040,8 +2985,7 @@ paths:
                                           no_route,
                                           no_return_route,
                                           no_address,
-                                          no_receiver,
-                                          no_path
+                                          no_receiver
                                         ]
                                       type: string
                                       description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
@@ -3049,20 +2993,18 @@ paths:
                                         `labels_unknown`: the container is cut off until its labels are known.
                                         `spoofed`: a container used a source address or a role that it was not given.
                                         `forged_source`: its source address cannot come from that interface or that
-                                        program. `misaddressed`: it is not for the container or the host that it
-                                        reached, or is an ICMP error about a packet from another address. `isolated`:
-                                        networks are separate. `not_exposed`: only weave expose and routes connect the
-                                        mesh with a host and its other networks. `no_gateway`: no announced route allows
-                                        it, or a published port or a service has no container. `private_client`: a
-                                        client of a published port has a private address and needs --masquerade, or has
-                                        no return route by its interface. `local_only`: its protocol or address must
-                                        stay on one host or link. `loop`: it would circle, or carry a tunnel inside
-                                        itself. `confined`: an admin has confined a host to other networks or routes.
-                                        `no_route`: the sender or its host has no route to the destination.
-                                        `no_return_route`: the client's packets arrive, but the replies are lost. The
-                                        server is not protected. `no_address`: the sender has no address of the
-                                        destination's IP family. `no_receiver`: no container or host has the destination
-                                        address. `no_path`: the other host is not reachable."
+                                        program. `isolated`: networks are separate. `not_exposed`: only weave expose and
+                                        routes connect the mesh with a host and its other networks. `no_gateway`: no
+                                        announced route allows it, or a published port or a service has no container.
+                                        `private_client`: a client of a published port has a private address and needs
+                                        --masquerade, or has no return route by its interface. `local_only`: its
+                                        protocol or address must stay on one host or link. `loop`: it would circle, or
+                                        carry a tunnel inside itself. `confined`: an admin has confined a host to other
+                                        networks or routes. `no_route`: the sender or its host has no route to the
+                                        destination. `no_return_route`: the client's packets arrive, but the replies are
+                                        lost. The server is not protected. `no_address`: the sender has no address of
+                                        the destination's IP family. `no_receiver`: no container or host has the
+                                        destination address."
                                     host:
                                       type: object
                                       properties: {id: {type: string}, name: {type: string}}
@@ -3085,7 +3027,7 @@ paths:
                                 client: {type: string, description: "The source address after NAT, as far as the packet got."}
                                 translatedBy:
                                   type: array
-                                  items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                  items: {enum: [service, publish, runtime_port, recorded], type: string}
                                   description: The features that rewrote the destination, in order.
                                 hops:
                                   type: array
@@ -3164,7 +3106,6 @@ paths:
                                             labels_unknown,
                                             spoofed,
                                             forged_source,
-                                            misaddressed,
                                             isolated,
                                             not_exposed,
                                             no_gateway,
@@ -3175,8 +3116,7 @@ paths:
                                             no_route,
                                             no_return_route,
                                             no_address,
-                                            no_receiver,
-                                            no_path
+                                            no_receiver
                                           ]
                                         type: string
                                         description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
@@ -3184,20 +3124,18 @@ paths:
                                           `labels_unknown`: the container is cut off until its labels are known.
                                           `spoofed`: a container used a source address or a role that it was not given.
                                           `forged_source`: its source address cannot come from that interface or that
-                                          program. `misaddressed`: it is not for the container or the host that it
-                                          reached, or is an ICMP error about a packet from another address. `isolated`:
-                                          networks are separate. `not_exposed`: only weave expose and routes connect the
-                                          mesh with a host and its other networks. `no_gateway`: no announced route
-                                          allows it, or a published port or a service has no container.
-                                          `private_client`: a client of a published port has a private address and needs
-                                          --masquerade, or has no return route by its interface. `local_only`: its
-                                          protocol or address must stay on one host or link. `loop`: it would circle, or
-                                          carry a tunnel inside itself. `confined`: an admin has confined a host to
-                                          other networks or routes. `no_route`: the sender or its host has no route to
-                                          the destination. `no_return_route`: the client's packets arrive, but the
-                                          replies are lost. The server is not protected. `no_address`: the sender has no
-                                          address of the destination's IP family. `no_receiver`: no container or host
-                                          has the destination address. `no_path`: the other host is not reachable."
+                                          program. `isolated`: networks are separate. `not_exposed`: only weave expose
+                                          and routes connect the mesh with a host and its other networks. `no_gateway`:
+                                          no announced route allows it, or a published port or a service has no
+                                          container. `private_client`: a client of a published port has a private
+                                          address and needs --masquerade, or has no return route by its interface.
+                                          `local_only`: its protocol or address must stay on one host or link. `loop`:
+                                          it would circle, or carry a tunnel inside itself. `confined`: an admin has
+                                          confined a host to other networks or routes. `no_route`: the sender or its
+                                          host has no route to the destination. `no_return_route`: the client's packets
+                                          arrive, but the replies are lost. The server is not protected. `no_address`:
+                                          the sender has no address of the destination's IP family. `no_receiver`: no
+                                          container or host has the destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -3231,7 +3169,7 @@ paths:
                                   client: {type: string, description: "The source address after NAT, as far as the packet got."}
                                   translatedBy:
                                     type: array
-                                    items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                    items: {enum: [service, publish, runtime_port, recorded], type: string}
                                     description: The features that rewrote the destination, in order.
                                   hops:
                                     type: array
@@ -3310,7 +3248,6 @@ paths:
                                               labels_unknown,
                                               spoofed,
                                               forged_source,
-                                              misaddressed,
                                               isolated,
                                               not_exposed,
                                               no_gateway,
@@ -3321,8 +3258,7 @@ paths:
                                               no_route,
                                               no_return_route,
                                               no_address,
-                                              no_receiver,
-                                              no_path
+                                              no_receiver
                                             ]
                                           type: string
                                           description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
@@ -3330,21 +3266,18 @@ paths:
                                             `labels_unknown`: the container is cut off until its labels are known.
                                             `spoofed`: a container used a source address or a role that it was not
                                             given. `forged_source`: its source address cannot come from that interface
-                                            or that program. `misaddressed`: it is not for the container or the host
-                                            that it reached, or is an ICMP error about a packet from another address.
-                                            `isolated`: networks are separate. `not_exposed`: only weave expose and
-                                            routes connect the mesh with a host and its other networks. `no_gateway`: no
-                                            announced route allows it, or a published port or a service has no
-                                            container. `private_client`: a client of a published port has a private
-                                            address and needs --masquerade, or has no return route by its interface.
-                                            `local_only`: its protocol or address must stay on one host or link. `loop`:
-                                            it would circle, or carry a tunnel inside itself. `confined`: an admin has
-                                            confined a host to other networks or routes. `no_route`: the sender or its
-                                            host has no route to the destination. `no_return_route`: the client's
-                                            packets arrive, but the replies are lost. The server is not protected.
-                                            `no_address`: the sender has no address of the destination's IP family.
-                                            `no_receiver`: no container or host has the destination address. `no_path`:
-                                            the other host is not reachable."
+                                            or that program. `isolated`: networks are separate. `not_exposed`: only
+                                            weave expose and routes connect the mesh with a host and its other networks.
+                                            `no_gateway`: no announced route allows it, or a published port or a service
+                                            has no container. `private_client`: a client of a published port has a
+                                            private address and needs --masquerade, or has no return route by its
+                                            interface. `local_only`: its protocol or address must stay on one host or
+                                            link. `loop`: it would circle, or carry a tunnel inside itself. `confined`:
+                                            an admin has confined a host to other networks or routes. `no_route`: the
+                                            sender or its host has no route to the destination. `no_return_route`: the
+                                            client's packets arrive, but the replies are lost. The server is not
+                                            protected. `no_address`: the sender has no address of the destination's IP
+                                            family. `no_receiver`: no container or host has the destination address."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
@@ -3368,7 +3301,6 @@ paths:
                                         labels_unknown,
                                         spoofed,
                                         forged_source,
-                                        misaddressed,
                                         isolated,
                                         not_exposed,
                                         no_gateway,
@@ -3379,8 +3311,7 @@ paths:
                                         no_route,
                                         no_return_route,
                                         no_address,
-                                        no_receiver,
-                                        no_path
+                                        no_receiver
                                       ]
                                     type: string
                                     description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
@@ -3388,19 +3319,18 @@ paths:
                                       `labels_unknown`: the container is cut off until its labels are known. `spoofed`:
                                       a container used a source address or a role that it was not given.
                                       `forged_source`: its source address cannot come from that interface or that
-                                      program. `misaddressed`: it is not for the container or the host that it reached,
-                                      or is an ICMP error about a packet from another address. `isolated`: networks are
-                                      separate. `not_exposed`: only weave expose and routes connect the mesh with a host
-                                      and its other networks. `no_gateway`: no announced route allows it, or a published
-                                      port or a service has no container. `private_client`: a client of a published port
-                                      has a private address and needs --masquerade, or has no return route by its
-                                      interface. `local_only`: its protocol or address must stay on one host or link.
-                                      `loop`: it would circle, or carry a tunnel inside itself. `confined`: an admin has
-                                      confined a host to other networks or routes. `no_route`: the sender or its host
-                                      has no route to the destination. `no_return_route`: the client's packets arrive,
-                                      but the replies are lost. The server is not protected. `no_address`: the sender
-                                      has no address of the destination's IP family. `no_receiver`: no container or host
-                                      has the destination address. `no_path`: the other host is not reachable."
+                                      program. `isolated`: networks are separate. `not_exposed`: only weave expose and
+                                      routes connect the mesh with a host and its other networks. `no_gateway`: no
+                                      announced route allows it, or a published port or a service has no container.
+                                      `private_client`: a client of a published port has a private address and needs
+                                      --masquerade, or has no return route by its interface. `local_only`: its protocol
+                                      or address must stay on one host or link. `loop`: it would circle, or carry a
+                                      tunnel inside itself. `confined`: an admin has confined a host to other networks
+                                      or routes. `no_route`: the sender or its host has no route to the destination.
+                                      `no_return_route`: the client's packets arrive, but the replies are lost. The
+                                      server is not protected. `no_address`: the sender has no address of the
+                                      destination's IP family. `no_receiver`: no container or host has the destination
+                                      address."
                                   host:
                                     type: object
                                     properties: {id: {type: string}, name: {type: string}}
@@ -3421,7 +3351,7 @@ paths:
                                   client: {type: string, description: "The source address after NAT, as far as the packet got."}
                                   translatedBy:
                                     type: array
-                                    items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                    items: {enum: [service, publish, runtime_port, recorded], type: string}
                                     description: The features that rewrote the destination, in order.
                                   hops:
                                     type: array
@@ -3500,7 +3430,6 @@ paths:
                                               labels_unknown,
                                               spoofed,
                                               forged_source,
-                                              misaddressed,
                                               isolated,
                                               not_exposed,
                                               no_gateway,
@@ -3511,8 +3440,7 @@ paths:
                                               no_route,
                                               no_return_route,
                                               no_address,
-                                              no_receiver,
-                                              no_path
+                                              no_receiver
                                             ]
                                           type: string
                                           description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
@@ -3520,21 +3448,18 @@ paths:
                                             `labels_unknown`: the container is cut off until its labels are known.
                                             `spoofed`: a container used a source address or a role that it was not
                                             given. `forged_source`: its source address cannot come from that interface
-                                            or that program. `misaddressed`: it is not for the container or the host
-                                            that it reached, or is an ICMP error about a packet from another address.
-                                            `isolated`: networks are separate. `not_exposed`: only weave expose and
-                                            routes connect the mesh with a host and its other networks. `no_gateway`: no
-                                            announced route allows it, or a published port or a service has no
-                                            container. `private_client`: a client of a published port has a private
-                                            address and needs --masquerade, or has no return route by its interface.
-                                            `local_only`: its protocol or address must stay on one host or link. `loop`:
-                                            it would circle, or carry a tunnel inside itself. `confined`: an admin has
-                                            confined a host to other networks or routes. `no_route`: the sender or its
-                                            host has no route to the destination. `no_return_route`: the client's
-                                            packets arrive, but the replies are lost. The server is not protected.
-                                            `no_address`: the sender has no address of the destination's IP family.
-                                            `no_receiver`: no container or host has the destination address. `no_path`:
-                                            the other host is not reachable."
+                                            or that program. `isolated`: networks are separate. `not_exposed`: only
+                                            weave expose and routes connect the mesh with a host and its other networks.
+                                            `no_gateway`: no announced route allows it, or a published port or a service
+                                            has no container. `private_client`: a client of a published port has a
+                                            private address and needs --masquerade, or has no return route by its
+                                            interface. `local_only`: its protocol or address must stay on one host or
+                                            link. `loop`: it would circle, or carry a tunnel inside itself. `confined`:
+                                            an admin has confined a host to other networks or routes. `no_route`: the
+                                            sender or its host has no route to the destination. `no_return_route`: the
+                                            client's packets arrive, but the replies are lost. The server is not
+                                            protected. `no_address`: the sender has no address of the destination's IP
+                                            family. `no_receiver`: no container or host has the destination address."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
@@ -3575,7 +3500,6 @@ paths:
                                             labels_unknown,
                                             spoofed,
                                             forged_source,
-                                            misaddressed,
                                             isolated,
                                             not_exposed,
                                             no_gateway,
@@ -3586,8 +3510,7 @@ paths:
                                             no_route,
                                             no_return_route,
                                             no_address,
-                                            no_receiver,
-                                            no_path
+                                            no_receiver
                                           ]
                                         type: string
                                         description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
@@ -3595,20 +3518,18 @@ paths:
                                           `labels_unknown`: the container is cut off until its labels are known.
                                           `spoofed`: a container used a source address or a role that it was not given.
                                           `forged_source`: its source address cannot come from that interface or that
-                                          program. `misaddressed`: it is not for the container or the host that it
-                                          reached, or is an ICMP error about a packet from another address. `isolated`:
-                                          networks are separate. `not_exposed`: only weave expose and routes connect the
-                                          mesh with a host and its other networks. `no_gateway`: no announced route
-                                          allows it, or a published port or a service has no container.
-                                          `private_client`: a client of a published port has a private address and needs
-                                          --masquerade, or has no return route by its interface. `local_only`: its
-                                          protocol or address must stay on one host or link. `loop`: it would circle, or
-                                          carry a tunnel inside itself. `confined`: an admin has confined a host to
-                                          other networks or routes. `no_route`: the sender or its host has no route to
-                                          the destination. `no_return_route`: the client's packets arrive, but the
-                                          replies are lost. The server is not protected. `no_address`: the sender has no
-                                          address of the destination's IP family. `no_receiver`: no container or host
-                                          has the destination address. `no_path`: the other host is not reachable."
+                                          program. `isolated`: networks are separate. `not_exposed`: only weave expose
+                                          and routes connect the mesh with a host and its other networks. `no_gateway`:
+                                          no announced route allows it, or a published port or a service has no
+                                          container. `private_client`: a client of a published port has a private
+                                          address and needs --masquerade, or has no return route by its interface.
+                                          `local_only`: its protocol or address must stay on one host or link. `loop`:
+                                          it would circle, or carry a tunnel inside itself. `confined`: an admin has
+                                          confined a host to other networks or routes. `no_route`: the sender or its
+                                          host has no route to the destination. `no_return_route`: the client's packets
+                                          arrive, but the replies are lost. The server is not protected. `no_address`:
+                                          the sender has no address of the destination's IP family. `no_receiver`: no
+                                          container or host has the destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -3631,7 +3552,7 @@ paths:
                                   client: {type: string, description: "The source address after NAT, as far as the packet got."}
                                   translatedBy:
                                     type: array
-                                    items: {enum: [service, publish, runtime_port, route, recorded], type: string}
+                                    items: {enum: [service, publish, runtime_port, recorded], type: string}
                                     description: The features that rewrote the destination, in order.
                                   hops:
                                     type: array
@@ -3710,7 +3631,6 @@ paths:
                                               labels_unknown,
                                               spoofed,
                                               forged_source,
-                                              misaddressed,
                                               isolated,
                                               not_exposed,
                                               no_gateway,
@@ -3721,8 +3641,7 @@ paths:
                                               no_route,
                                               no_return_route,
                                               no_address,
-                                              no_receiver,
-                                              no_path
+                                              no_receiver
                                             ]
                                           type: string
                                           description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
@@ -3730,21 +3649,18 @@ paths:
                                             `labels_unknown`: the container is cut off until its labels are known.
                                             `spoofed`: a container used a source address or a role that it was not
                                             given. `forged_source`: its source address cannot come from that interface
-                                            or that program. `misaddressed`: it is not for the container or the host
-                                            that it reached, or is an ICMP error about a packet from another address.
-                                            `isolated`: networks are separate. `not_exposed`: only weave expose and
-                                            routes connect the mesh with a host and its other networks. `no_gateway`: no
-                                            announced route allows it, or a published port or a service has no
-                                            container. `private_client`: a client of a published port has a private
-                                            address and needs --masquerade, or has no return route by its interface.
-                                            `local_only`: its protocol or address must stay on one host or link. `loop`:
-                                            it would circle, or carry a tunnel inside itself. `confined`: an admin has
-                                            confined a host to other networks or routes. `no_route`: the sender or its
-                                            host has no route to the destination. `no_return_route`: the client's
-                                            packets arrive, but the replies are lost. The server is not protected.
-                                            `no_address`: the sender has no address of the destination's IP family.
-                                            `no_receiver`: no container or host has the destination address. `no_path`:
-                                            the other host is not reachable."
+                                            or that program. `isolated`: networks are separate. `not_exposed`: only
+                                            weave expose and routes connect the mesh with a host and its other networks.
+                                            `no_gateway`: no announced route allows it, or a published port or a service
+                                            has no container. `private_client`: a client of a published port has a
+                                            private address and needs --masquerade, or has no return route by its
+                                            interface. `local_only`: its protocol or address must stay on one host or
+                                            link. `loop`: it would circle, or carry a tunnel inside itself. `confined`:
+                                            an admin has confined a host to other networks or routes. `no_route`: the
+                                            sender or its host has no route to the destination. `no_return_route`: the
+                                            client's packets arrive, but the replies are lost. The server is not
+                                            protected. `no_address`: the sender has no address of the destination's IP
+                                            family. `no_receiver`: no container or host has the destination address."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
@@ -5487,7 +5403,6 @@ paths:
                               labels_unknown,
                               spoofed,
                               forged_source,
-                              misaddressed,
                               isolated,
                               not_exposed,
                               no_gateway,
@@ -5499,7 +5414,6 @@ paths:
                               no_return_route,
                               no_address,
                               no_receiver,
-                              no_path,
                               host_facts,
                               enforcement,
                               cluster_policies,
@@ -5574,7 +5488,6 @@ paths:
                               labels_unknown,
                               spoofed,
                               forged_source,
-                              misaddressed,
                               isolated,
                               not_exposed,
                               no_gateway,
@@ -5586,7 +5499,6 @@ paths:
                               no_return_route,
                               no_address,
                               no_receiver,
-                              no_path,
                               host_facts,
                               enforcement,
                               cluster_policies,
@@ -5661,7 +5573,6 @@ paths:
                               labels_unknown,
                               spoofed,
                               forged_source,
-                              misaddressed,
                               isolated,
                               not_exposed,
                               no_gateway,
@@ -5673,7 +5584,6 @@ paths:
                               no_return_route,
                               no_address,
                               no_receiver,
-                              no_path,
                               host_facts,
                               enforcement,
                               cluster_policies,
@@ -5748,7 +5658,6 @@ paths:
                               labels_unknown,
                               spoofed,
                               forged_source,
-                              misaddressed,
                               isolated,
                               not_exposed,
                               no_gateway,
@@ -5760,7 +5669,6 @@ paths:
                               no_return_route,
                               no_address,
                               no_receiver,
-                              no_path,
                               host_facts,
                               enforcement,
                               cluster_policies,
@@ -6734,7 +6642,6 @@ components:
                     labels_unknown,
                     spoofed,
                     forged_source,
-                    misaddressed,
                     isolated,
                     not_exposed,
                     no_gateway,
@@ -6746,7 +6653,6 @@ components:
                     no_return_route,
                     no_address,
                     no_receiver,
-                    no_path,
                     host_facts,
                     enforcement,
                     cluster_policies,
@@ -6757,20 +6663,18 @@ components:
                   `egress_label`: the sender's label weave.egress does not permit it. `labels_unknown`: the container is
                   cut off until its labels are known. `spoofed`: a container used a source address or a role that it was
                   not given. `forged_source`: its source address cannot come from that interface or that program.
-                  `misaddressed`: it is not for the container or the host that it reached, or is an ICMP error about a
-                  packet from another address. `isolated`: networks are separate. `not_exposed`: only weave expose and
-                  routes connect the mesh with a host and its other networks. `no_gateway`: no announced route allows
-                  it, or a published port or a service has no container. `private_client`: a client of a published port
-                  has a private address and needs --masquerade, or has no return route by its interface. `local_only`:
-                  its protocol or address must stay on one host or link. `loop`: it would circle, or carry a tunnel
-                  inside itself. `confined`: an admin has confined a host to other networks or routes. `no_route`: the
-                  sender or its host has no route to the destination. `no_return_route`: the client's packets arrive,
-                  but the replies are lost. The server is not protected. `no_address`: the sender has no address of the
-                  destination's IP family. `no_receiver`: no container or host has the destination address. `no_path`:
-                  the other host is not reachable. `host_facts`: it depends on facts that a host has not reported.
-                  `enforcement`: a host should deny it, but is not known to enforce the rules. `cluster_policies`: it
-                  depends on a Kubernetes cluster whose policies or Services this host does not know. `lan_port`: one
-                  end may be a device behind a LAN port, which no record lists."
+                  `isolated`: networks are separate. `not_exposed`: only weave expose and routes connect the mesh with a
+                  host and its other networks. `no_gateway`: no announced route allows it, or a published port or a
+                  service has no container. `private_client`: a client of a published port has a private address and
+                  needs --masquerade, or has no return route by its interface. `local_only`: its protocol or address
+                  must stay on one host or link. `loop`: it would circle, or carry a tunnel inside itself. `confined`:
+                  an admin has confined a host to other networks or routes. `no_route`: the sender or its host has no
+                  route to the destination. `no_return_route`: the client's packets arrive, but the replies are lost.
+                  The server is not protected. `no_address`: the sender has no address of the destination's IP family.
+                  `no_receiver`: no container or host has the destination address. `host_facts`: it depends on facts
+                  that a host has not reported. `enforcement`: a host should deny it, but is not known to enforce the
+                  rules. `cluster_policies`: it depends on a Kubernetes cluster whose policies or Services this host
+                  does not know. `lan_port`: one end may be a device behind a LAN port, which no record lists."
               policies:
                 type: array
                 items: {type: string}
@@ -6884,7 +6788,6 @@ components:
               labels_unknown,
               spoofed,
               forged_source,
-              misaddressed,
               isolated,
               not_exposed,
               no_gateway,
@@ -6896,7 +6799,6 @@ components:
               no_return_route,
               no_address,
               no_receiver,
-              no_path,
               host_facts,
               enforcement,
               cluster_policies,
@@ -6906,20 +6808,19 @@ components:
           description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
             `egress_label`: the sender's label weave.egress does not permit it. `labels_unknown`: the container is cut
             off until its labels are known. `spoofed`: a container used a source address or a role that it was not
-            given. `forged_source`: its source address cannot come from that interface or that program. `misaddressed`:
-            it is not for the container or the host that it reached, or is an ICMP error about a packet from another
-            address. `isolated`: networks are separate. `not_exposed`: only weave expose and routes connect the mesh
-            with a host and its other networks. `no_gateway`: no announced route allows it, or a published port or a
-            service has no container. `private_client`: a client of a published port has a private address and needs
-            --masquerade, or has no return route by its interface. `local_only`: its protocol or address must stay on
-            one host or link. `loop`: it would circle, or carry a tunnel inside itself. `confined`: an admin has
-            confined a host to other networks or routes. `no_route`: the sender or its host has no route to the
-            destination. `no_return_route`: the client's packets arrive, but the replies are lost. The server is not
-            protected. `no_address`: the sender has no address of the destination's IP family. `no_receiver`: no
-            container or host has the destination address. `no_path`: the other host is not reachable. `host_facts`: it
-            depends on facts that a host has not reported. `enforcement`: a host should deny it, but is not known to
-            enforce the rules. `cluster_policies`: it depends on a Kubernetes cluster whose policies or Services this
-            host does not know. `lan_port`: one end may be a device behind a LAN port, which no record lists."
+            given. `forged_source`: its source address cannot come from that interface or that program. `isolated`:
+            networks are separate. `not_exposed`: only weave expose and routes connect the mesh with a host and its
+            other networks. `no_gateway`: no announced route allows it, or a published port or a service has no
+            container. `private_client`: a client of a published port has a private address and needs --masquerade, or
+            has no return route by its interface. `local_only`: its protocol or address must stay on one host or link.
+            `loop`: it would circle, or carry a tunnel inside itself. `confined`: an admin has confined a host to other
+            networks or routes. `no_route`: the sender or its host has no route to the destination. `no_return_route`:
+            the client's packets arrive, but the replies are lost. The server is not protected. `no_address`: the sender
+            has no address of the destination's IP family. `no_receiver`: no container or host has the destination
+            address. `host_facts`: it depends on facts that a host has not reported. `enforcement`: a host should deny
+            it, but is not known to enforce the rules. `cluster_policies`: it depends on a Kubernetes cluster whose
+            policies or Services this host does not know. `lan_port`: one end may be a device behind a LAN port, which
+            no record lists."
         policies:
           type: array
           items: {type: string}
@@ -7450,7 +7351,6 @@ components:
                     labels_unknown,
                     spoofed,
                     forged_source,
-                    misaddressed,
                     isolated,
                     not_exposed,
                     no_gateway,
@@ -7462,7 +7362,6 @@ components:
                     no_return_route,
                     no_address,
                     no_receiver,
-                    no_path,
                     host_facts,
                     enforcement,
                     cluster_policies,
@@ -7473,20 +7372,18 @@ components:
                   `egress_label`: the sender's label weave.egress does not permit it. `labels_unknown`: the container is
                   cut off until its labels are known. `spoofed`: a container used a source address or a role that it was
                   not given. `forged_source`: its source address cannot come from that interface or that program.
-                  `misaddressed`: it is not for the container or the host that it reached, or is an ICMP error about a
-                  packet from another address. `isolated`: networks are separate. `not_exposed`: only weave expose and
-                  routes connect the mesh with a host and its other networks. `no_gateway`: no announced route allows
-                  it, or a published port or a service has no container. `private_client`: a client of a published port
-                  has a private address and needs --masquerade, or has no return route by its interface. `local_only`:
-                  its protocol or address must stay on one host or link. `loop`: it would circle, or carry a tunnel
-                  inside itself. `confined`: an admin has confined a host to other networks or routes. `no_route`: the
-                  sender or its host has no route to the destination. `no_return_route`: the client's packets arrive,
-                  but the replies are lost. The server is not protected. `no_address`: the sender has no address of the
-                  destination's IP family. `no_receiver`: no container or host has the destination address. `no_path`:
-                  the other host is not reachable. `host_facts`: it depends on facts that a host has not reported.
-                  `enforcement`: a host should deny it, but is not known to enforce the rules. `cluster_policies`: it
-                  depends on a Kubernetes cluster whose policies or Services this host does not know. `lan_port`: one
-                  end may be a device behind a LAN port, which no record lists."
+                  `isolated`: networks are separate. `not_exposed`: only weave expose and routes connect the mesh with a
+                  host and its other networks. `no_gateway`: no announced route allows it, or a published port or a
+                  service has no container. `private_client`: a client of a published port has a private address and
+                  needs --masquerade, or has no return route by its interface. `local_only`: its protocol or address
+                  must stay on one host or link. `loop`: it would circle, or carry a tunnel inside itself. `confined`:
+                  an admin has confined a host to other networks or routes. `no_route`: the sender or its host has no
+                  route to the destination. `no_return_route`: the client's packets arrive, but the replies are lost.
+                  The server is not protected. `no_address`: the sender has no address of the destination's IP family.
+                  `no_receiver`: no container or host has the destination address. `host_facts`: it depends on facts
+                  that a host has not reported. `enforcement`: a host should deny it, but is not known to enforce the
+                  rules. `cluster_policies`: it depends on a Kubernetes cluster whose policies or Services this host
+                  does not know. `lan_port`: one end may be a device behind a LAN port, which no record lists."
               policies:
                 type: array
                 items: {type: string}

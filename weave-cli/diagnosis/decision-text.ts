@@ -41,7 +41,6 @@ const translators: Readonly<Record<Translator, string>> = {
   service: "the service address",
   publish: "weave publish",
   runtime_port: "the runtime's published port",
-  route: "a route",
   recorded: "the host",
 };
 

@@ -32,6 +32,7 @@ export interface Connection {
 /** The reasons for a failure that are not denials (docs/reference/reasons.md). */
 export const traceReasons = {
   no_name: "the sender cannot resolve the target's name",
+  no_path: "the other host is not reachable",
   port_closed: "the target refused the connection",
   rule: "a firewall rule on this host dropped the packet",
   no_answer: "the target did not answer",
@@ -66,12 +67,11 @@ export function verdictOf(connection: Connection, service: Service, attempt: Att
       `${denial.host.name} should deny this connection (${denial.reason}): ${denial.sentence}. ${report(denial.host.name)}`;
     return { verdict: "reachable", reason: null, sentence, ...(contradiction && { contradiction }) };
   }
-  if (denial !== undefined && denial.reason !== "no_path") return failure(denial.reason, stopText(denial));
+  if (denial !== undefined) return failure(denial.reason, stopText(denial));
   if (to.addresses.length === 0) return failure("no_name", missingNameText(connection));
   const [note] = outcome?.notes ?? [];
   if (note !== undefined && attempt.kind !== "unsent") return failure(note.reason, stopText(note));
   if (path?.reachable === false) return failure("no_path", path.sentence);
-  if (denial !== undefined) return failure(denial.reason, stopText(denial));
   if (attempt.kind === "unsent") return { verdict: "unknown", reason: null, sentence: attempt.why };
   if (attempt.kind === "dropped") return dropVerdict(attempt, outcome);
   if (attempt.kind === "refused") {
