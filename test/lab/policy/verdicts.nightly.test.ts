@@ -74,7 +74,11 @@ test.each([
         (flow) => flow.to.address === outcome.server.address && flow.from.name === (from === visitor ? null : from),
       )
       .map(codeOf);
-  // The host records no flow for this attempt to reach a separate network, and above all no allowed one.
+  // Nothing answers the client's ARP request for an address on a separate network, so it sends no packet to count.
+  if (expected === "isolated")
+    expect(
+      await sh("h1", `nsenter --net=/proc/$(docker inspect -f {{.State.Pid}} ${from})/ns/net ip neigh show ${to}`),
+    ).toMatch(/FAILED|INCOMPLETE/);
   await soon(verdicts).toEqual(expected === "isolated" ? [] : [expected]);
 });
 
