@@ -4,10 +4,13 @@ import { table } from "../render.ts";
 
 export type Verdict = OutcomeView["verdict"];
 
-export const outcomesOf = ({ outcome, alternatives }: DecisionView): readonly OutcomeView[] => [
-  outcome,
-  ...alternatives,
-];
+/**
+ * Returns the outcome for each server that the kernel may choose. Only a service has several. Other alternatives rest
+ * on the claim of a confined host, which must not change the verdict, and which the outcome has as a note.
+ */
+export function outcomesOf({ outcome, alternatives }: DecisionView): readonly OutcomeView[] {
+  return outcome.translatedBy.includes("service") ? [outcome, ...alternatives] : [outcome];
+}
 
 /** Returns the least permissive verdict. A connection is dependable only if every server that it may go to allows it. */
 export function worstVerdict(all: readonly { readonly verdict: Verdict }[]): Verdict {
@@ -103,7 +106,7 @@ function portsText({ protocol, firstPort, lastPort }: PortRangeView): string {
 function rangeNote(range: PortRangeView): string {
   const { outcome } = range;
   const rules = outcome.policies.flatMap(({ rule }) => rule ?? []);
-  const denied = range.alternatives.filter(({ verdict }) => verdict === "denied").length;
+  const denied = outcomesOf(range).filter(({ verdict }) => verdict === "denied").length;
   return [
     outcome.translatedBy.length > 0 && `leads to ${placeText(outcome.server)}`,
     outcome.verdict === "unknown" ? `unknown (${outcome.reason})` : rules.length > 0 && `by ${rules.join(", ")}`,
