@@ -395,10 +395,7 @@ export function featuresOf(
     levelsContribution(() => levels.releases()),
     networksContribution,
     lanContribution(context),
-    sourcesContribution(
-      () => sources.lists(),
-      (host, address) => context.ipam().addressOwners?.isOwner(host, address),
-    ),
+    sourcesContribution(() => sources.lists()),
     servicesContribution(() => services.facts()),
     // A port of `weave publish` is translated before Docker's.
     publishContribution(publish.facts),

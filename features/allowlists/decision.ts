@@ -7,7 +7,7 @@ import { isPublicAddress } from "../../base/public-address.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { egressLabel } from "../containers/allowlist.ts";
 import type { Hop } from "../decision/connection.ts";
-import { factFields, factsOfAll } from "../decision/interface-facts.ts";
+import { factFields } from "../decision/interface-facts.ts";
 import { type Endpoint, meshState } from "../decision/mesh.ts";
 import { type Contribution, denied, type Model, missingFacts } from "../decision/model.ts";
 import { HostFacts, type Snapshot } from "../decision/snapshot.ts";
@@ -65,8 +65,8 @@ const model: Model = {
     return isPermitted(snapshot, own, hop) ? undefined : refusal(snapshot, own, client, hop);
   },
 
-  portBoundaries(snapshot) {
-    const all = factsOfAll(snapshot, allowlistFacts).flat();
+  portBoundaries(snapshot, host) {
+    const all = snapshot.facts(host, allowlistFacts) ?? [];
     const entries = all.flatMap(({ names, permissions }) => [...names, ...permissions.networks]);
     return entries.flatMap(({ port }) => (port === undefined ? [] : [port, port + 1]));
   },

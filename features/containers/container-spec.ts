@@ -2,7 +2,9 @@
  * A container's *spec*, which is what its runtime reports about it, and the interface of the adapters that read specs
  * (features/containers/README.md#the-endpoint-machine).
  */
+
 import type { OwnNetwork } from "../../api/policy-types.ts";
+import type { IpFamily } from "../../base/ip.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Subscription } from "../../host/runtimes/docker.ts";
 import type { NetworkStack, PublishedPort } from "../../host/runtimes/runtime-container.ts";
@@ -69,6 +71,8 @@ export interface BridgedContainer {
   /** Its addresses on networks whose driver is not weave, without those on `docker_gwbridge`. */
   readonly addresses: readonly string[];
   readonly published: readonly PublishedPort[];
+  /** The IP families in which the runtime writes NAT rules for these ports. */
+  readonly natFamilies: readonly IpFamily[];
 }
 
 /**

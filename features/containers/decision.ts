@@ -93,6 +93,7 @@ function readMesh(deps: Deps, snapshot: Snapshot): Mesh {
     interfacesOf: (endpoint) => indexes().containers.get(`${endpoint.host} ${endpoint.id}`) ?? [endpoint],
     hostAddressAt: (address) => indexes().hostAddresses.get(address)?.[0],
     addressesOf: (host) => indexes().byHost.get(host) ?? [],
+    isOwner: (host, address) => addressOwners?.isOwner(host, address),
   };
 }
 

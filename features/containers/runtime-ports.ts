@@ -9,7 +9,7 @@ import { familyOf, isLoopback } from "../../base/ip.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import type { PublishedPort } from "../../host/runtimes/runtime-container.ts";
 import { type Arrival, isFromRuntimeBridge } from "../decision/connection.ts";
-import { factFields, factsOfAll } from "../decision/interface-facts.ts";
+import { factFields } from "../decision/interface-facts.ts";
 import { type Contribution, denied, type Model, missingFacts } from "../decision/model.ts";
 import { hostSource, isAddressOf } from "../decision/routing.ts";
 import { HostFacts, type Snapshot } from "../decision/snapshot.ts";
@@ -29,6 +29,8 @@ const RuntimePort = v.object({
   target: address,
   /** Whether `docker-proxy` listens at the port. podman has no proxy, and neither has `dockerd --userland-proxy=false`. */
   hasProxy: v.boolean(),
+  /** False if Docker's option `iptables` or `ip6tables` is off for the family of `hostAddress`. */
+  hasNat: v.boolean(),
 });
 
 const runtimePorts = new HostFacts<readonly RuntimePort[]>("runtime-ports", list(RuntimePort), "members");
@@ -40,8 +42,11 @@ export function readRuntimePorts(
   hasProxy: boolean,
 ) {
   const egress = new Map(rows.map((row) => [idOf(row), row.egressInterface?.addresses]));
-  return [...containers].flatMap(({ id, runtime, addresses, published }) =>
-    runtimePortsOf(published, egress.get(id) ?? addresses, runtime === "docker" && hasProxy),
+  return [...containers].flatMap(({ id, runtime, addresses, published, natFamilies }) =>
+    runtimePortsOf(published, egress.get(id) ?? addresses, runtime === "docker" && hasProxy).map((port) => ({
+      ...port,
+      hasNat: natFamilies.includes(familyOf(port.hostAddress)),
+    })),
   );
 }
 
@@ -50,7 +55,7 @@ export function runtimePortsOf(
   published: readonly PublishedPort[],
   addresses: readonly string[],
   hasProxy: boolean,
-): readonly RuntimePort[] {
+): readonly Omit<RuntimePort, "hasNat">[] {
   const inFamily = (family: string) => addresses.find((own) => familyOf(own) === family && !own.startsWith("fe80:"));
   return published.flatMap((port) => {
     // docker-proxy relays IPv6 connections to a container that has only IPv4.
@@ -66,7 +71,7 @@ const model: Model = {
     if (!isAddressOf(snapshot, host.key, packet.destination)) return undefined;
     if (snapshot.facts(host.key, runtimePorts) === undefined) return missingFacts(host, "its published ports");
     const port = portFor(snapshot, arrival);
-    if (port === undefined || isProxied(port, arrival)) return undefined;
+    if (!port?.hasNat || isProxied(port, arrival)) return undefined;
     return [{ by: "runtime_port", destination: port.target, port: port.port }];
   },
 
@@ -96,8 +101,8 @@ const model: Model = {
     return isOfHost || isFromRuntimeBridge(hop) ? hostSource(snapshot, host, exit, packet.destination) : undefined;
   },
 
-  portBoundaries: (snapshot) =>
-    factsOfAll(snapshot, runtimePorts).flatMap((ports) => ports.flatMap(({ hostPort }) => [hostPort, hostPort + 1])),
+  portBoundaries: (snapshot, host) =>
+    snapshot.facts(host, runtimePorts)?.flatMap(({ hostPort }) => [hostPort, hostPort + 1]) ?? [],
 };
 
 /** Returns the published port at the packet's destination, which must be an address of the host. */

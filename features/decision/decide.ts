@@ -22,6 +22,7 @@ import {
   claimsAddress,
   cutOffAt,
   departureOf,
+  grantedAt,
   holderOf,
   hostExit,
   hostSource,
@@ -196,7 +197,7 @@ function exitOf(snapshot: Snapshot, translated: Translated): Side | Stop {
       ({ kind: "outside", interface: interfaceTowards(snapshot, host.key, destination) } as const));
   if (!isStop(exit) || exit.reason !== "no_receiver") return exit;
   const lanPort = firstAnswer(snapshot, (model) => model.lanPortOn?.(snapshot, network));
-  return cutOffAt(snapshot, destination) ?? lanPort?.side ?? exit;
+  return cutOffAt(snapshot, destination) ?? lanPort?.side ?? grantedAt(snapshot, network, destination) ?? exit;
 }
 
 /** Routes the packet on one host, and runs the filter stages. */

@@ -19,7 +19,15 @@ export interface ExchangeDeps extends Pick<FeatureContext, "clock" | "present" |
 
 export type FetchedFacts = ReadonlyMap<PeerKey, ReadonlyMap<Part, unknown>>;
 
+/** The bytes and the time that are left for one round of questions. */
+interface Budget {
+  bytes: number;
+  readonly endAt: Millis;
+}
+
 const timeoutMs: Millis = 2_000;
+/** No question is sent after this time, so that a host cannot hold up commands by sending its pages slowly. */
+const fetchMsMax: Millis = 15_000;
 /** The most pages from one host, which is 6 MiB. A container takes about 200 bytes, and a resolved name about 80. */
 const pagesMax = 64;
 /** The most bytes from all hosts together, so that hostile members cannot fill the router's memory. */
@@ -46,7 +54,7 @@ export class FactsExchange {
    * An invalid part costs only that part.
    */
   async fetch(hosts: readonly PeerKey[], parts: readonly HostFacts<unknown>[]): Promise<FetchedFacts> {
-    const budget = { bytes: totalBytesMax };
+    const budget = { bytes: totalBytesMax, endAt: this.#deps.clock.now() + fetchMsMax };
     const fetched = await this.#questions.round(hosts, async (host, ask) => {
       const told = jsonIn(await this.#fetchPages(host, ask, budget));
       return [host, validFactsIn(told, parts)] as const;
@@ -54,9 +62,9 @@ export class FactsExchange {
     return new Map(fetched);
   }
 
-  async #fetchPages(host: PeerKey, ask: Ask<Uint8Array>, budget: { bytes: number }): Promise<Uint8Array | undefined> {
+  async #fetchPages(host: PeerKey, ask: Ask<Uint8Array>, budget: Budget): Promise<Uint8Array | undefined> {
     const pages: Uint8Array[] = [];
-    while (pages.length < pagesMax) {
+    while (pages.length < pagesMax && this.#deps.clock.now() < budget.endAt) {
       const page = await ask(host, () => this.#deps.survey.send({ kind: "ask-facts", host, after: `${pages.length}` }));
       if (page === undefined) return undefined;
       // The first page is free, so that a few hosts with large responses cannot crowd out all others.

@@ -6,6 +6,7 @@ import { parseAsIpv4 } from "../../base/ipv6.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { RestrictionKind } from "../../base/restriction-kinds.ts";
 import type { Millis } from "../../base/time.ts";
+import { coalesced } from "../../host/serialize.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { Sender } from "./connection.ts";
 import { decide } from "./decide.ts";
@@ -15,7 +16,7 @@ import { FactsExchange, type FetchedFacts } from "./facts-exchange.ts";
 import { meshState } from "./mesh.ts";
 import { type Contribution, models } from "./model.ts";
 import { type Origin, originAt } from "./origin.ts";
-import { decidePorts } from "./port-ranges.ts";
+import { decidePorts, type PacedDecide } from "./port-ranges.ts";
 import { HostFacts, type Part, type Reading, Snapshot } from "./snapshot.ts";
 
 export interface DecisionDeps
@@ -44,17 +45,18 @@ export class Decisions implements Feature {
   readonly handlers: NonNullable<Feature["handlers"]> = {
     "POST /v1/decisions": async ({ connections }) => {
       const snapshot = await this.complete();
+      const paced = this.#pacedOn(snapshot);
       const decisions = [];
-      for (const [at, request] of connections.entries()) {
-        if (at % decidedAtOnce === decidedAtOnce - 1) await this.#deps.clock.sleep(0);
+      for (const request of connections) {
         const connection = { ...request, port: portOf(request), ...this.#originOf(snapshot, request) };
-        decisions.push(decisionView(connection, decide(snapshot, connection)));
+        decisions.push(decisionView(connection, await paced(connection)));
       }
       return { decisions };
     },
     "POST /v1/decisions/ports": async ({ from, to, source }) => {
       const snapshot = await this.complete();
-      const ranges = decidePorts(snapshot, { ...this.#originOf(snapshot, { from, to, source }), to });
+      const ends = { ...this.#originOf(snapshot, { from, to, source }), to };
+      const ranges = await decidePorts(snapshot, ends, this.#pacedOn(snapshot));
       return {
         ranges: ranges.map(({ protocol, firstPort, lastPort, decision }) => ({
           protocol,
@@ -66,11 +68,14 @@ export class Decisions implements Feature {
     },
   };
   readonly #deps: DecisionDeps;
-  readonly #exchange: FactsExchange;
+  /** Concurrent requests share one round of questions, so that a silent host does not delay them one after the other. */
+  readonly #fetchFacts: () => Promise<FetchedFacts>;
 
   constructor(deps: DecisionDeps) {
     this.#deps = deps;
-    this.#exchange = new FactsExchange({ ...deps, factsFor: (requester) => this.#factsFor(requester) });
+    const exchange = new FactsExchange({ ...deps, factsFor: (requester) => this.#factsFor(requester) });
+    const others = () => [...deps.present()].filter((host) => host !== deps.self);
+    this.#fetchFacts = coalesced(() => exchange.fetch(others(), this.#hostFacts()));
   }
 
   /**
@@ -90,11 +95,9 @@ export class Decisions implements Feature {
 
   /** Returns a snapshot that also has the facts and confirmations of all hosts that answer. It never rejects. */
   async complete(): Promise<Snapshot> {
-    const { self, present } = this.#deps;
     // The facts come second, so that they show the changes that the hosts have confirmed.
     await this.#deps.confirm(confirmedKinds, confirmationMs);
-    const others = [...present()].filter((host) => host !== self);
-    const [fetched] = await Promise.all([this.#exchange.fetch(others, this.#hostFacts()), this.#refresh()]);
+    const [fetched] = await Promise.all([this.#fetchFacts(), this.#refresh()]);
     return this.#snapshotWith(fetched);
   }
 
@@ -103,18 +106,23 @@ export class Decisions implements Feature {
    * waits for no confirmation.
    */
   async beforeChange(): Promise<Snapshot> {
-    const { self, present } = this.#deps;
+    const { self } = this.#deps;
     const fetched = new Map<PeerKey, NonNullable<ReturnType<FetchedFacts["get"]>>>();
     const snapshot = this.#snapshotWith(fetched);
     for (const { part } of this.#readings()) if (!(part instanceof HostFacts)) snapshot.get(part);
-    const fetching = this.#exchange.fetch(
-      [...present()].filter((host) => host !== self),
-      this.#hostFacts(),
-    );
+    const fetching = this.#fetchFacts();
     await this.#refresh();
     for (const part of this.#hostFacts()) snapshot.facts(self, part);
     for (const [host, facts] of await fetching) fetched.set(host, facts);
     return snapshot;
+  }
+
+  #pacedOn(snapshot: Snapshot): PacedDecide {
+    let count = 0;
+    return async (connection) => {
+      if (++count % decidedAtOnce === 0) await this.#deps.clock.sleep(0);
+      return decide(snapshot, connection);
+    };
   }
 
   #snapshotWith(fetched: FetchedFacts): Snapshot {

@@ -4,7 +4,7 @@ import type { Parsed } from "../../api/schema.ts";
 import { parseIp, parsePrefix } from "../../base/ip.ts";
 import { listOf, parsed, textThat, wholeNumber } from "../../base/json/schema.ts";
 import { isPrintable } from "../../base/printable.ts";
-import { type Endpoint, meshState } from "./mesh.ts";
+import type { Endpoint } from "./mesh.ts";
 import { HostFacts, type Snapshot } from "./snapshot.ts";
 
 /** Schemas for the fields of any `HostFacts`. */
@@ -50,12 +50,6 @@ const InterfaceFacts = v.object({
 });
 
 export const interfaceFacts = new HostFacts<InterfaceFacts>("interfaces", InterfaceFacts, "members");
-
-/** Returns the facts of all hosts that have reported this part. */
-export function factsOfAll<Value>(snapshot: Snapshot, part: HostFacts<Value>): readonly Value[] {
-  const hosts = [...snapshot.get(meshState).hosts.keys()];
-  return hosts.map((host) => snapshot.facts(host, part)).filter((facts) => facts !== undefined);
-}
 
 /** Returns what its host reports about an interface. Undefined if the facts are missing, or the endpoint is recorded. */
 export function interfaceOf(snapshot: Snapshot, endpoint: Endpoint): ContainerInterface | undefined {

@@ -91,6 +91,8 @@ export interface Mesh {
   recordedAt?(host: PeerKey, address: string): Endpoint | undefined;
   hostAddressAt(address: string): HostAddress | undefined;
   addressesOf(host: PeerKey): readonly HostAddress[];
+  /** Whether the ring gives the address to the host. Undefined for an address outside the range. */
+  isOwner(host: PeerKey, address: string): boolean | undefined;
 }
 
 export const meshState = new SharedState<Mesh>("mesh");

@@ -1,5 +1,6 @@
 /** How a feature describes its rules to `decide`. Each method stands for a stage of the packet filter, and is pure. */
 import type { DenialReason, PolicyFindingView, Translator, UnknownReason } from "../../api/decision.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Arrival, Connection, Hop, Packet, Side, Translated } from "./connection.ts";
 import type { Endpoint, Host } from "./mesh.ts";
 import { type Reading, SharedState, type Snapshot } from "./snapshot.ts";
@@ -79,10 +80,10 @@ export interface Model {
    */
   checkReplies?(snapshot: Snapshot, hop: Hop, client: string): Stop | undefined;
   /**
-   * Returns every port at which this model's answer may differ from that for the port below: for a range, its first
-   * port and the one after its last. Too many ports only cost time.
+   * Returns every port at which this model's answer on `host` may differ from that for the port below: for a range,
+   * its first port and the one after its last. Too many ports only cost time.
    */
-  portBoundaries?(snapshot: Snapshot): Iterable<number>;
+  portBoundaries?(snapshot: Snapshot, host: PeerKey): Iterable<number>;
 }
 
 /** The features' models, in the order in which their checks run. */

@@ -1,7 +1,9 @@
 /** Decides on all ports between two ends, by asking `decide` once for each range that the models treat alike. */
 import type { DecisionProtocol } from "../../api/decision.ts";
+import { invalidField } from "../../api/error.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import type { Connection } from "./connection.ts";
-import { type Decision, decide, type Outcome } from "./decide.ts";
+import type { Decision, Outcome } from "./decide.ts";
 import { models } from "./model.ts";
 import type { Snapshot } from "./snapshot.ts";
 
@@ -14,33 +16,58 @@ export interface PortRange {
   readonly decision: Decision;
 }
 
-const portMax = 65_535;
+/** Runs `decide`, and may let the router do other work first. */
+export type PacedDecide = (connection: Connection) => Promise<Decision>;
 
-/** Returns ranges that cover all protocols and ports. Neighbouring ports with the same explanation form one range. */
-export function decidePorts(snapshot: Snapshot, ends: Omit<Connection, "protocol" | "port">): readonly PortRange[] {
-  const boundaries = snapshot.get(models).flatMap((model) => [...(model.portBoundaries?.(snapshot) ?? [])]);
-  const ports = [...new Set([1, ...boundaries])].filter((port) => port >= 1 && port <= portMax).sort((a, b) => a - b);
-  const withPorts = (["tcp", "udp", "sctp"] as const).flatMap((protocol) => {
-    const starts = ports
-      .map((port) => {
-        const decision = decide(snapshot, { ...ends, protocol, port });
-        return {
-          port,
-          decision,
-          key: JSON.stringify([decision, ...decision.alternatives].map((of) => keyOf(of, port))),
-        };
-      })
-      .filter(({ key }, at, all) => key !== all[at - 1]?.key);
-    return starts.map(({ port, decision }, at) => {
-      const lastPort = (starts[at + 1]?.port ?? portMax + 1) - 1;
-      return { protocol, firstPort: port, lastPort, decision };
-    });
-  });
-  const withoutPorts = (["icmp", "other"] as const).map((protocol) => {
-    const decision = decide(snapshot, { ...ends, protocol, port: undefined });
-    return { protocol, firstPort: undefined, lastPort: undefined, decision };
-  });
-  return [...withPorts, ...withoutPorts];
+type Ends = Omit<Connection, "protocol" | "port">;
+
+const portMax = 65_535;
+/** The most ranges of one protocol. It limits the answer's size, because a host may report any number of ports. */
+const rangesMax = 1_024;
+
+/**
+ * Returns ranges that cover all protocols and ports. Neighbouring ports with the same explanation form one range.
+ * @throws API_REQUEST_INVALID if there are too many ranges
+ */
+export async function decidePorts(snapshot: Snapshot, ends: Ends, decide: PacedDecide): Promise<readonly PortRange[]> {
+  const ranges: PortRange[] = [];
+  for (const protocol of ["tcp", "udp", "sctp"] as const) {
+    const starts = await firstPorts(snapshot, { ...ends, protocol }, decide);
+    if (starts.length > rangesMax) {
+      const text = `the ${protocol} ports of ${ends.to} form ${starts.length} ranges, but at most ${rangesMax} can be listed. Name a port`;
+      throw invalidField("port", text);
+    }
+    for (const [at, port] of starts.entries()) {
+      const lastPort = (starts[at + 1] ?? portMax + 1) - 1;
+      ranges.push({ protocol, firstPort: port, lastPort, decision: await decide({ ...ends, protocol, port }) });
+    }
+  }
+  for (const protocol of ["icmp", "other"] as const) {
+    const decision = await decide({ ...ends, protocol, port: undefined });
+    ranges.push({ protocol, firstPort: undefined, lastPort: undefined, decision });
+  }
+  return ranges;
+}
+
+/** Returns the first port of each range, in ascending order. Only the hosts that a packet passes contribute boundaries. */
+async function firstPorts(snapshot: Snapshot, connection: Omit<Connection, "port">, decide: PacedDecide) {
+  const passed = new Set<PeerKey>();
+  const keys = new Map<number, string>();
+  // The loop also visits the ports that it adds.
+  const ports = new Set([1]);
+  for (const port of ports) {
+    const decision = await decide({ ...connection, port });
+    const outcomes = [decision, ...decision.alternatives];
+    keys.set(port, JSON.stringify(outcomes.map((outcome) => keyOf(outcome, port))));
+    for (const { host } of outcomes.flatMap(({ hops }) => hops)) {
+      if (passed.has(host.key)) continue;
+      passed.add(host.key);
+      for (const model of snapshot.get(models))
+        for (const boundary of model.portBoundaries?.(snapshot, host.key) ?? [])
+          if (boundary >= 1 && boundary <= portMax) ports.add(boundary);
+    }
+  }
+  return [...ports].sort((a, b) => a - b).filter((port, at, all) => keys.get(port) !== keys.get(all[at - 1] ?? 0));
 }
 
 /** Returns the fields that all ports of a range share. A published range shifts all its ports by the same offset. */

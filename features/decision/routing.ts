@@ -3,11 +3,12 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { familyOf, ipOf, isLoopback, lengthOf, type Prefix, prefixContains, prefixOf } from "../../base/ip.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/devices/bridge.ts";
 import { bridgeOf, defaultNetwork, egressBridge } from "../../host/devices/network-devices.ts";
+import { isAllowed } from "../../host/spoofing/allowed-address.ts";
 import { isInternalDevice } from "../../host/underlay/underlay-devices.ts";
 import type { Arrival, Side, Translated } from "./connection.ts";
 import { type ContainerInterface, interfaceFacts, interfaceOf } from "./interface-facts.ts";
 import { type Endpoint, type Host, hostOf, isInRange, type Mesh, meshState, networkName } from "./mesh.ts";
-import { type Denial, denied, isStop, missingFacts, type Stop } from "./model.ts";
+import { type Denial, denied, isStop, missingFacts, type Stop, type Unknown } from "./model.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 /** How a container's packet enters its host. */
@@ -168,12 +169,30 @@ export function bridgeExit(mesh: Mesh, host: Host, network: number, address: str
 
 /** Returns the denial for an address whose container is cut off. Such a container is not in the directory yet. */
 export function cutOffAt(snapshot: Snapshot, address: string): Stop | undefined {
-  for (const host of snapshot.get(meshState).hosts.values()) {
+  const mesh = snapshot.get(meshState);
+  for (const host of mesh.hosts.values()) {
+    // A confined host could claim any address, to have connections with it reported as denied.
+    if (host.networks !== undefined && !mesh.isOwner(host.key, address)) continue;
     const containers = snapshot.facts(host.key, interfaceFacts)?.containers ?? [];
     if (!containers.some(({ isClosed, addresses }) => isClosed && addresses.some((own) => ipOf(own) === address)))
       continue;
     const sentence = `the container at ${address} is cut off until its runtime has reported its labels`;
     return denied("labels_unknown", host, sentence, `If that lasts, run weave status on ${host.name}`);
+  }
+  return undefined;
+}
+
+/** Returns an `Unknown` if a container may have the address, because `--allow-address` grants it a whole network. */
+export function grantedAt(snapshot: Snapshot, network: number, address: string): Unknown | undefined {
+  const mesh = snapshot.get(meshState);
+  for (const host of mesh.hosts.values()) {
+    if (host.networks?.includes(network) === false) continue;
+    const containers = snapshot.facts(host.key, interfaceFacts)?.containers ?? [];
+    const granted = containers.find((own) => own.network === network && isAllowed(own.allowed, address));
+    if (granted === undefined) continue;
+    const name = mesh.endpointAt(ipOf(granted.addresses[0] ?? ""))?.name ?? "a container";
+    const sentence = `${name} on ${host.name} may use ${address} by --allow-address, and only it knows whether it does`;
+    return { verdict: "unknown", reason: "host_facts", host, sentence, remedy: "Test it with weave trace" };
   }
   return undefined;
 }

@@ -10,7 +10,7 @@
 import type { ContainerInfo, DockerVersion, ImageInspectInfo, NetworkInspectInfo } from "dockerode";
 import * as v from "valibot";
 import { Revision } from "../../base/input.ts";
-import { ipOf, parsePrefix } from "../../base/ip.ts";
+import { type IpFamily, ipFamilies, ipOf, parsePrefix } from "../../base/ip.ts";
 import { read } from "../../base/json/read.ts";
 import { fieldsOf, optionalObject, optionalText } from "../../base/json/schema.ts";
 import { type Fields, isFields, messageIn, parseJson } from "../../base/json/values.ts";
@@ -215,13 +215,20 @@ export class DockerAdapter implements RuntimeAdapter {
 
   bridged(): readonly BridgedContainer[] {
     const running = [...this.#containers.values()].filter(({ isRunning }) => isRunning);
+    const natFamilies = running.some(({ published }) => published.length > 0) ? this.#natFamilies() : [];
     return running.map(({ id, ownMemberships, published }) => ({
       id,
       runtime: this.runtime,
       addresses: ownMemberships.flatMap(({ addresses }) => addresses),
-      // Without Docker's firewall rules, docker-proxy opens all connections, like any other program of the host.
-      published: published.length > 0 && this.files.writesRules() ? published : [],
+      published,
+      natFamilies,
     }));
+  }
+
+  #natFamilies(): readonly IpFamily[] {
+    const [major] = releaseOf(this.#version ?? this.#storedVersion());
+    const writesRules = { IPv4: this.files.writesRules(), IPv6: this.files.writesIpv6Rules(major) };
+    return ipFamilies.filter((family) => writesRules[family]);
   }
 
   async inspect(id: string): Promise<ContainerSpec | undefined> {
@@ -352,12 +359,16 @@ export class DockerAdapter implements RuntimeAdapter {
 
   /** Returns Docker's release. A starting dockerd does not answer, and is assumed to have that of the previous one. */
   async release(): Promise<Release> {
-    const stored = this.#store.get(versionKey);
-    const previous = stored && Buffer.from(stored).toString();
+    const previous = this.#storedVersion();
     const version = this.isUp || previous === undefined ? await this.#askVersion(startingMs) : undefined;
     if (version !== undefined && version !== previous)
       this.#store.write([{ key: versionKey, value: Buffer.from(version) }]);
     return releaseOf(version ?? previous);
+  }
+
+  #storedVersion(): string | undefined {
+    const stored = this.#store.get(versionKey);
+    return stored && Buffer.from(stored).toString();
   }
 
   async #askVersion(timeoutMs: Millis = startingMs / 4): Promise<string | undefined> {

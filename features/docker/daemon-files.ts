@@ -52,7 +52,21 @@ export class DaemonFiles {
 
   /** Whether dockerd writes firewall rules. False if its option `iptables` is switched off. */
   writesRules(): boolean {
-    return !this.option("iptables").some((value) => /^(false|0)$/i.test(String(value)));
+    return this.#isOn("iptables") ?? true;
+  }
+
+  /**
+   * The same for IPv6 and the option `ip6tables`, which is on by default since Docker 27.
+   * @param major Docker's major version, or 0 if that is unknown
+   */
+  writesIpv6Rules(major: number): boolean {
+    return this.#isOn("ip6tables") ?? (major === 0 || major >= 27);
+  }
+
+  /** Returns the value of a boolean option, or undefined if it is not set. */
+  #isOn(name: string): boolean | undefined {
+    const values = this.option(name);
+    return values.length === 0 ? undefined : !values.some((value) => /^(false|0)$/i.test(String(value)));
   }
 
   /**

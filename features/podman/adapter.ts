@@ -8,6 +8,7 @@ import type { ImageInspectInfo } from "dockerode";
 import * as v from "valibot";
 import { ignoring, WeaveError } from "../../base/error.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
+import { ipFamilies } from "../../base/ip.ts";
 import { read } from "../../base/json/read.ts";
 import { fieldsOf, optionalListOf, optionalObject, optionalText } from "../../base/json/schema.ts";
 import { type Fields, isFields, parseJson } from "../../base/json/values.ts";
@@ -164,7 +165,14 @@ export class PodmanAdapter implements RuntimeAdapter {
     const own = container?.networks.filter(({ network }) => !this.#networks.get(network)?.driver.startsWith("weave"));
     const addresses = own?.flatMap((membership) => membership.addresses) ?? [];
     if (!container?.isRunning || addresses.length === 0) this.#bridged.delete(id);
-    else this.#bridged.set(id, { id, runtime: this.runtime, addresses, published: container.published });
+    else
+      this.#bridged.set(id, {
+        id,
+        runtime: this.runtime,
+        addresses,
+        published: container.published,
+        natFamilies: ipFamilies,
+      });
   }
 
   inspect(id: string): Promise<ContainerSpec | undefined> {

@@ -14,7 +14,7 @@ import { portRangesOf } from "./port-ranges.ts";
 import { isInRange, openingsOf, podAt, relationOf } from "./verdict.ts";
 import type { HostNetwork } from "./viewpoint.ts";
 
-interface Publication extends Omit<RuntimePort, "target"> {
+interface Publication extends Omit<RuntimePort, "target" | "hasNat"> {
   /** The container's address on Docker's egress interface. `gateway` is the host's address on the same bridge. */
   readonly target: NumberedIp;
   readonly gateway: NumberedIp;

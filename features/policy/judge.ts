@@ -1,5 +1,6 @@
 /**
  * Gives verdicts from a snapshot of the policies and pods, so that the verdicts stay the same after these have changed.
+ * `established.ts` uses them to find the connections that the rules in force deny. Users get their verdicts from `decide`.
  */
 import { getOrCreate } from "../../base/maps.ts";
 import type { Cluster } from "./objects/cluster.ts";

@@ -6,7 +6,7 @@ import { IpSet } from "../../base/ip-set.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { bridgeOf, egressBridge } from "../../host/devices/network-devices.ts";
 import { type Arrival, isFromRuntimeBridge, networkAt } from "../decision/connection.ts";
-import { factFields, factsOfAll } from "../decision/interface-facts.ts";
+import { factFields } from "../decision/interface-facts.ts";
 import { type Contribution, type Denial, denied, type Model, missingFacts } from "../decision/model.ts";
 import { hostSource, interfaceTowards, isAddressOf } from "../decision/routing.ts";
 import { HostFacts, type Snapshot } from "../decision/snapshot.ts";
@@ -74,8 +74,8 @@ const model: Model = {
     return isPublic(facts, packet.source) ? packet.source : original.destination;
   },
 
-  portBoundaries(snapshot) {
-    const all = factsOfAll(snapshot, publishFacts).flatMap(({ ports }) => ports);
+  portBoundaries(snapshot, host) {
+    const all = snapshot.facts(host, publishFacts)?.ports ?? [];
     // A range keeps its port numbers, so the other models' boundaries hold inside it.
     return all.flatMap(({ hostPorts }) => [hostPorts.first, hostPorts.last + 1]);
   },

@@ -2,6 +2,7 @@
 import * as v from "valibot";
 import type { Parsed } from "../../api/schema.ts";
 import { familyOf, prefixContains } from "../../base/ip.ts";
+import { listOf } from "../../base/json/schema.ts";
 import { factFields } from "../decision/interface-facts.ts";
 import { hostOf, isInRange, meshState, networkName } from "../decision/mesh.ts";
 import { type Contribution, denied, type Model, missingFacts } from "../decision/model.ts";
@@ -14,8 +15,8 @@ export type ServiceFacts = Parsed<typeof ServiceFacts>;
 const ServiceFacts = v.object({
   /** The range of this host's service addresses. */
   range: prefix,
-  /** `ready` has the addresses of the replicas that get new connections. */
-  services: list(v.object({ name, network, address, ready: list(address) })),
+  /** `ready` has the addresses of the replicas that get new connections. A decision follows each, so they are limited. */
+  services: list(v.object({ name, network, address, ready: listOf(address, 4_096) })),
   /** The ids of the containers in which the rules are in force. */
   clients: list(name),
 });

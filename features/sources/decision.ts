@@ -14,7 +14,7 @@ import { intervalsOf, intervalsSchema, isInIntervals } from "../decision/interva
 import { isInRange, meshState, networkName } from "../decision/mesh.ts";
 import { type Contribution, denied, type Model, missingFacts, type Stop } from "../decision/model.ts";
 import { hasBridgeRoute } from "../decision/routing.ts";
-import { HostFacts, SharedState, type Snapshot } from "../decision/snapshot.ts";
+import { HostFacts, type Snapshot } from "../decision/snapshot.ts";
 
 const { address, port, list } = factFields;
 
@@ -30,10 +30,6 @@ const SourceFacts = v.object({
 
 const sourceFacts = new HostFacts<SourceFacts | undefined>("sources", SourceFacts, "members");
 
-/** Whether the ring gives the address to the host. Undefined for an address outside the range. */
-type Ownership = (host: PeerKey, address: string) => boolean | undefined;
-const ownership = new SharedState<Ownership>("address owners");
-
 const model: Model = {
   check(snapshot, hop) {
     if (networkAt(hop.entry) === undefined) return undefined;
@@ -48,7 +44,7 @@ function unowned(snapshot: Snapshot, { host, original: { source }, connection, e
   if (source !== connection.source && connection.from.kind !== "outside") return undefined;
   const entry = earlier.at(-1)?.entry;
   const isFloating = entry?.kind === "container" && entry.endpoint.floating?.includes(source);
-  if (isFloating || snapshot.get(ownership)(sender, source) !== false) return undefined;
+  if (isFloating || snapshot.get(meshState).isOwner(sender, source) !== false) return undefined;
   return denied("forged_source", host, `${source} does not belong to the host that sends from it`);
 }
 
@@ -90,7 +86,7 @@ function forHost(snapshot: Snapshot, { host, entry, exit, original: { source, de
 }
 
 /** @param read returns the current lists, or undefined until the host's networks have been read */
-export function sourcesContribution(read: () => Sources | undefined, isOwner: Ownership): Contribution {
+export function sourcesContribution(read: () => Sources | undefined): Contribution {
   const readFacts = (): SourceFacts | undefined => {
     const sources = read();
     return (
@@ -108,5 +104,5 @@ export function sourcesContribution(read: () => Sources | undefined, isOwner: Ow
       }
     );
   };
-  return { model, readings: [sourceFacts.from(readFacts), ownership.from(() => isOwner)] };
+  return { model, readings: [sourceFacts.from(readFacts)] };
 }

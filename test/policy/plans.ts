@@ -37,6 +37,7 @@ function snapshotOf(objects: Objects, hasFacts: boolean): Snapshot {
     interfacesOf: (endpoint) => [endpoint],
     hostAddressAt: () => undefined,
     addressesOf: () => [],
+    isOwner: () => undefined,
   };
   const empty = new Snapshot(() => undefined);
   const parts = new Map(readings.map(({ part, read }) => [part, read(empty)]))
