@@ -7,7 +7,7 @@ import type { Parsed } from "../../api/schema.ts";
 import { formatCidr } from "../../base/address.ts";
 import { familyOf, parseIpOrPrefix, parsePrefix, prefixContains } from "../../base/ip.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/devices/bridge.ts";
-import { bridgeOf, egressBridge } from "../../host/devices/network-devices.ts";
+import { bridgeOf, egressBridge, isOverlayDevice } from "../../host/devices/network-devices.ts";
 import { dnsPort } from "../../host/filter/dns-ports.ts";
 import type { DualAddress } from "../containers/dual-address.ts";
 import { type Hop, networkAt, type Side } from "../decision/connection.ts";
@@ -112,14 +112,16 @@ function admittingBridges({ origins, twoWay }: Guard, { entry, packet: { source 
 }
 
 /** `arrivingRules`, and `forgeryRule` of route-guard.ts. */
-function arriving(snapshot: Snapshot, guard: Guard, { host, entry, original }: Hop): Denial | undefined {
+function arriving(snapshot: Snapshot, guard: Guard, { host, entry, exit, original }: Hop): Denial | undefined {
   if (isBridge(entry)) return undefined;
   const { source, destination } = original;
   const mesh = snapshot.get(meshState);
-  if (isInRange(mesh, source) && !guard.delegated.includes(source))
+  const [back, actual] = [interfaceTowards(snapshot, host.key, source), interfaceAt(entry)];
+  // Only the reverse path check protects the host's own programs, and the default route satisfies it.
+  const isChecked = exit.kind !== "host" || (back !== undefined && (back !== actual || isOverlayDevice(back)));
+  if (isChecked && isInRange(mesh, source) && !guard.delegated.includes(source))
     return denied("forged_source", host, `${source} is an address of the mesh, and cannot come from outside`);
   const isNamed = guard.origins.some(({ origin }) => isInOrigin(origin, source)) || isInIntervals(guard.twoWay, source);
-  const [back, actual] = [interfaceTowards(snapshot, host.key, source), interfaceAt(entry)];
   if (!isNamed || !isInRange(mesh, destination) || actual === undefined || back === actual) return undefined;
   return denied("forged_source", host, `the route from ${host.name} to ${source} does not lead through ${actual}`);
 }
