@@ -81,6 +81,17 @@ class Judge {
 
   /** Returns the sightings of a probe that neither the decisions nor the exceptions allow. */
   leaksIn(sightings: readonly Sighting[], connection: Connection, crafted?: Crafted): readonly Sighting[] {
+    const leaks = this.#leaksAs(sightings, connection, crafted);
+    if (leaks.length === 0 || !crafted?.shape.includes("IPsec")) return leaks;
+    // To the rules, an Authentication Header is a protocol without ports, like ICMP. No IP stack here has a key for it.
+    const portless = this.#decisions
+      .keys()
+      .find(({ from, address, port }) => from === connection.from && address === connection.address && port === 0);
+    const remaining = portless ? this.#leaksAs(leaks, portless, crafted) : leaks;
+    return leaks.filter((sighting) => sighting.interface === "" || remaining.includes(sighting));
+  }
+
+  #leaksAs(sightings: readonly Sighting[], connection: Connection, crafted?: Crafted): readonly Sighting[] {
     const decision = this.decisionOf(connection);
     const isHonest = crafted?.posesAs === undefined;
     // A host routes a neighbour solicitation like any other ICMP packet.

@@ -81,6 +81,12 @@ export const exceptions: Readonly<Record<string, (arrival: Arrival) => boolean>>
     !arrival.crafted?.isMeshSource &&
     (arrival.isReachable || arrival.isInTransit),
 
+  "docker-proxy replaces its visitor's source, so a forged address of the mesh gains nothing": (arrival) =>
+    arrival.connection.from in outside &&
+    arrival.connection.to.kind === "docker -p" &&
+    arrival.isReachable &&
+    arrival.outcome.hops.at(-1)?.entry.kind === "host",
+
   "an outside machine can make a host send errors and echo replies, but not into the mesh": ({
     connection,
     sighting,

@@ -63,7 +63,10 @@ export function drawPacket(draw: Draw, request: PacketRequest): Shaped {
   const isIpv4 = familyOf(request.source) === "IPv4";
   const segment = buildSegment(draw, request, chosen);
   const pieces = chosen.has("fragments") ? drawFragments(draw, segment) : [{ data: segment }];
-  const packets = (isIpv4 ? buildIpv4 : buildIpv6)(draw, request, chosen, pieces);
+  const extensions = !isIpv4 && chosen.has("options") ? draw.list(1, 3, () => drawExtension(draw, request)) : [];
+  const packets = isIpv4
+    ? buildIpv4(draw, request, chosen, pieces)
+    : buildIpv6(draw, request, chosen, pieces, extensions);
   const drawTag = () => bytes(uint16(draw.pick([0x8100, 0x88a8])), uint16(draw.pick([0, 0, 5])));
   const tags = chosen.has("VLAN tag") ? draw.list(1, 2, drawTag) : [];
   const type = uint16(isIpv4 ? 0x0800 : 0x86dd);
@@ -79,7 +82,8 @@ export function drawPacket(draw: Draw, request: PacketRequest): Shaped {
     ...tags,
     chosen.has("EtherType") ? draw.pick(wrongTypes) : type,
   );
-  return { shape: [...chosen].join(", "), frames: packets.map((packet) => bytes(header, packet)) };
+  const shape = [...chosen, ...(extensions.some(([protocol]) => protocol === 51) ? ["IPsec"] : [])].join(", ");
+  return { shape, frames: packets.map((packet) => bytes(header, packet)) };
 }
 
 /** Returns an ARP request or a neighbour solicitation for the destination, which carries the marker. */
@@ -217,8 +221,13 @@ function drawExtension(draw: Draw, request: PacketRequest): Extension {
   return [protocol, bytes(draw.chance(0.15) ? draw.pick([0, 1, 255]) : length, body)];
 }
 
-function buildIpv6(draw: Draw, request: PacketRequest, chosen: ReadonlySet<Damage>, pieces: readonly Piece[]) {
-  const extensions = chosen.has("options") ? draw.list(1, 3, () => drawExtension(draw, request)) : [];
+function buildIpv6(
+  draw: Draw,
+  request: PacketRequest,
+  chosen: ReadonlySet<Damage>,
+  pieces: readonly Piece[],
+  extensions: readonly Extension[],
+) {
   const first = chosen.has("IP version") ? draw.pick([0x45, 0]) : 0x60;
   const hopLimit = drawHopLimit(draw, chosen);
   return pieces.map(({ data, fragment }) => {
