@@ -65,11 +65,11 @@ export class Barrier {
     return Array.from(this.#pendingWork(0, kind).keys(), ({ name }) => name);
   }
 
-  /** With `kind`, only the activities that enforce it count. */
-  failures(kind?: RestrictionKind): BarrierResult["failed"] {
-    return this.#enforcing(kind).flatMap(({ name, problem }) =>
-      problem === undefined ? [] : { name, reason: problem },
-    );
+  /** With `kind`, only the activities that enforce it count. The activities in `except` are not asked. */
+  failures(kind?: RestrictionKind, except: readonly Activity[] = []): BarrierResult["failed"] {
+    return this.#enforcing(kind)
+      .filter((activity) => !except.includes(activity))
+      .flatMap(({ name, problem }) => (problem === undefined ? [] : { name, reason: problem }));
   }
 
   /** Tells the activities that the changes which have arrived are complete. */

@@ -26,11 +26,11 @@ export function demandOf(name: string, value: Uint8Array | undefined, kindOf: Ki
   if (!needsAdmin(name) || value === undefined) return undefined;
   const stated = requirementIn(jsonIn(value));
   if (stated !== undefined && stated.level > featureLevel)
-    return { name, ...stated, fault: `needs feature level ${stated.level}, and this host has ${featureLevel}` };
+    return { name, ...stated, fault: `needs feature level ${stated.level}` };
   const kind = kindOf(name);
   if (kind === undefined) return stated && { name, ...stated, level: undefined, fault: "is of an unknown kind" };
   const invalid = kind.declaration.check?.(name, value);
   if (invalid !== undefined)
-    return { name, scope: invalid.scope, level: undefined, fault: `is not valid in this release (${invalid.reason})` };
+    return { name, scope: invalid.scope, level: undefined, fault: `cannot be read (${invalid.reason})` };
   return stated && { name, ...stated, fault: undefined };
 }

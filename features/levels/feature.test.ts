@@ -84,6 +84,15 @@ test.each([
   }
 });
 
+test("a host says that it blocks a scope only while its rules are in force", async () => {
+  const { context, levels } = await launch({ "policy/shop/db": needing("namespace/shop") });
+  const kernel = { name: "the packet filter", problem: "rejected" as string | undefined, pending: () => undefined };
+  context.barrier.track(kernel);
+  expect(levels.problem()).toContain(", but home may have failed to block all traffic of its containers in");
+  kernel.problem = undefined;
+  expect(levels.problem()).toContain(", so home blocks all traffic of its containers in the namespace shop.");
+});
+
 test("an unreadable namespace closes all containers, because any rule may deny peers by its labels", async () => {
   const { set, levels } = await launch();
   set("namespace/shop", { team: 7 });

@@ -5,6 +5,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { featureLevel, firstLevel, type Need, refuseOutdated } from "../../api/feature-level.ts";
+import type { Activity } from "../../base/barrier.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { derived, type Input, Revision } from "../../base/input.ts";
 import { abridged } from "../../base/lists.ts";
@@ -30,7 +31,9 @@ const subjects = {
 
 interface Problem {
   readonly subject: keyof typeof subjects;
-  readonly text: string;
+  readonly cause: string;
+  /** How this host makes up for the record. */
+  readonly duty: { readonly verb: "block" | "ignore"; readonly object: string };
 }
 
 /** So few that the remedy after them still fits into the 512 bytes of a reason in the barrier's answer. */
@@ -44,6 +47,7 @@ export class FeatureLevels implements Feature {
   readonly #demands = new Map<string, Demand>();
   readonly #problems: Input<readonly Problem[]>;
   readonly #termsLevels: Input<MixedReleases["termsLevels"]>;
+  readonly #activities: Activity[] = [];
   readonly #announcer;
 
   constructor(deps: Deps, kindOf: KindOf) {
@@ -84,7 +88,7 @@ export class FeatureLevels implements Feature {
     });
     for (const [name, enforces] of Object.entries(subjects)) {
       const problem = () => this.#describe(this.#problems.get().filter(({ subject }) => subject === name));
-      deps.barrier.track({
+      this.#activities.push({
         name,
         enforces,
         get problem() {
@@ -93,6 +97,7 @@ export class FeatureLevels implements Feature {
         pending: () => undefined,
       });
     }
+    for (const activity of this.#activities) deps.barrier.track(activity);
   }
 
   begin(): Promise<void> {
@@ -158,29 +163,38 @@ export class FeatureLevels implements Feature {
     return this.#sortedDemands().flatMap(({ name, scope, fault }) => {
       if (fault === undefined) return [];
       const subject = scope === "approval" ? "the approvals" : "the policies";
-      return { subject, text: `${name} ${fault}, so this host ${consequenceOf(scope)}` };
+      return { subject, cause: `${name} ${fault}`, duty: dutyOf(scope) };
     });
   }
 
   #termsProblems(): readonly Problem[] {
     return this.#members().flatMap(({ peer, name, terms }) => {
       if (terms.unknown === undefined) return [];
-      const traffic = peer === this.#deps.self ? "uses no network" : `blocks all traffic of ${name}`;
-      const text = `the membership of ${name} has terms from a newer release, so this host ${traffic}`;
-      return { subject: "the members' terms", text };
+      const object = peer === this.#deps.self ? "its own use of all networks" : `all traffic of ${name}`;
+      const cause = `the membership of ${name} has terms from a newer release`;
+      return { subject: "the members' terms", cause, duty: { verb: "block", object } };
     });
   }
 
+  /** The text names this host, because admins print it in the enforcement report. */
   #describe(problems: readonly Problem[]): string | undefined {
     if (problems.length === 0) return undefined;
-    const own = this.#deps.members().hosts.find(({ peer }) => peer === this.#deps.self);
-    const texts = problems.map(({ text }) => text);
-    return `${abridged(texts, problemsShown, "; ")}. Upgrade weave on ${own?.name ?? "this host"}, or undo the change on an admin`;
+    const { members, self, barrier } = this.#deps;
+    const host = members().hosts.find(({ peer }) => peer === self)?.name ?? "this host";
+    const texts = problems.map(({ subject, cause, duty }) => {
+      // The kernel may have rejected the very rules that block.
+      const isInDoubt = subjects[subject].some((kind) => barrier.failures(kind, this.#activities).length > 0);
+      return isInDoubt
+        ? `${cause}, but ${host} may have failed to ${duty.verb} ${duty.object}`
+        : `${cause}, so ${host} ${duty.verb}s ${duty.object}`;
+    });
+    return `${abridged(texts, problemsShown, "; ")}. Upgrade weave on ${host}, or undo the change on an admin`;
   }
 }
 
-function consequenceOf(scope: Scope): string {
-  if (scope === "approval") return "ignores that approval";
+function dutyOf(scope: Scope): Problem["duty"] {
+  if (scope === "approval") return { verb: "ignore", object: "that approval" };
   const namespace = namespaceIn(scope);
-  return `blocks all traffic of its containers${namespace === undefined ? "" : ` in the namespace ${namespace}`}`;
+  const where = namespace === undefined ? "" : ` in the namespace ${namespace}`;
+  return { verb: "block", object: `all traffic of its containers${where}` };
 }

@@ -127,7 +127,7 @@ test("after an override, an older host closes the policy's namespace and says so
   const { status, stdout, stderr } = await onAdmin(`policy apply --allow-outdated ${await fileOf(closeDatabases)}`);
   expect([status === 0, stdout + stderr]).toEqual([false, expect.stringContaining("Upgrade weave on h2")]);
   expect(await answering()).toBe("oldBlog friend");
-  const problem = "policy/shop/databases needs feature level 2, and this host has 1";
+  const problem = "policy/shop/databases needs feature level 2, so h2 blocks all traffic of its containers";
   expect(await lab.says("h2", "weave status")).toContain(
     "Policy: FAILING: this release cannot read policy/shop/databases",
   );
@@ -173,7 +173,7 @@ test("a cluster policy closes all containers of older hosts, and its removal sti
 test("older hosts cut off a host whose terms they cannot read, and a downgraded admin keeps these terms", async () => {
   await switchRelease(lab.name, "h3", releases.next);
   await onAdmin(`host confine --allow-outdated h3 weave ${networkOfNewTerm}`);
-  await soon(() => levelProblem("h2")).toContain("so this host blocks all traffic of h3");
+  await soon(() => levelProblem("h2")).toContain("so h2 blocks all traffic of h3");
   await soon(() => lab.pings(boxes.friend, boxes.oldBlog.address)).toBe(false);
   await soon(answering).toBe(all);
   expect(await verdictOn("h1", boxes.oldBlog, boxes.friend)).toMatch(/^unknown: h2 is too old for the terms/);
@@ -185,7 +185,7 @@ test("older hosts cut off a host whose terms they cannot read, and a downgraded 
   await switchRelease(lab.name, "h1", releases.current);
   await soon(answering).toBe("newDb oldDb oldCache oldBlog");
   await lab.client("h1").call("POST /v1/members/rename", { peer: "h3", name: "renamed" });
-  await soon(() => levelProblem("h2")).toContain("so this host blocks all traffic of renamed");
+  await soon(() => levelProblem("h2")).toContain("so h2 blocks all traffic of renamed");
   await switchRelease(lab.name, "h1", releases.next);
   await soon(answering).toBe(all);
   await onAdmin("host confine --undo renamed");
