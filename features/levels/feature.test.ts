@@ -121,6 +121,12 @@ test("a closure replaces the previous version of a policy, and gives way to the 
   expect([closed(), objects.policies.get("shop/db")?.tier]).toEqual([[], "NetworkPolicy"]);
 });
 
+test("a newer host names a closure after its policy", async () => {
+  const { policies, objects } = await launch({ "policy/shop/db": {} });
+  policies.setClosures([{ name: "policy/shop/db", namespace: "shop", isClosedHere: false, otherHosts: ["laptop"] }]);
+  expect([...objects.policies.keys()]).toEqual(["shop/db", "shop/db:outdated-host"]);
+});
+
 test("an admin can remove a record of an unknown kind by the id of its closure", async () => {
   const { policies, objects, closed } = await launch({ "rate-limit/db": needing("containers") });
   expect([...objects.policies.keys()]).toEqual(["rate-limit:db"]);

@@ -4,6 +4,7 @@ import { meshState, withConfinement } from "../decision/mesh.ts";
 import type { FeatureContext } from "../feature.ts";
 import { type MeshPolicies, meshPolicies, withPolicies } from "../policy/decision.ts";
 import type { HostPolicy } from "../policy/host-policy.ts";
+import { closureId } from "../policy/objects/closure.ts";
 import type { Prediction, Previews, State } from "./preview.ts";
 
 export function policyPreviews(policy: Pick<HostPolicy, "preview">, peerKeyOf: FeatureContext["peerKeyOf"]): Previews {
@@ -38,7 +39,11 @@ export function policyPreviews(policy: Pick<HostPolicy, "preview">, peerKeyOf: F
 
 function withoutPolicy(policy: PolicyName, { snapshot }: State): Prediction {
   const present = snapshot.get(meshPolicies);
-  const policies = new Map([...present.policies].filter(([id]) => id !== policyIdOf(policy)));
+  // The policy's closure on outdated hosts ends with it.
+  const kept = [...present.policies].filter(
+    ([id, { closure }]) => (closure ? closureId({ ...closure, isClosedHere: true }) : id) !== policyIdOf(policy),
+  );
+  const policies = new Map(kept);
   return {
     isOfPolicies: true,
     isIncomplete: hasUnreadable(present),

@@ -10,11 +10,11 @@ import { selectorOf } from "./selector.ts";
 
 /**
  * Returns the id under which a closure is listed. On a host that cannot read a policy, the closure takes the policy's
- * id. Other ids have a colon, so they never equal that of a policy.
+ * id. Elsewhere it exists beside the policy, as in `shop/db:outdated-host`. A colon keeps an id apart from all policies.
  */
 export function closureId({ name, namespace, isClosedHere }: Closure): string {
   const id = /^(?:policy\/([^/]+\/[^/]+)|cluster-policy\/([^/]+))$/.exec(name);
-  if (isClosedHere && id !== null) return id[1] ?? (id[2] as string);
+  if (id !== null) return `${id[1] ?? id[2]}${isClosedHere ? "" : ":outdated-host"}`;
   return (namespace === undefined ? "" : `${namespace}/`) + name.replaceAll("/", ":");
 }
 
