@@ -188,7 +188,7 @@ const checks: Readonly<Record<string, readonly [code: DiagnosisCode, why: string
   policy: ["policy", unprotected, "remove the cause; the router tries again by itself"],
   level: [
     "feature-level",
-    "this host blocks traffic that the admins' records may allow",
+    "this host cannot enforce those records, and must block all traffic that they could affect",
     "upgrade weave on this host; weave host ls shows the level of each host",
   ],
   names: [
