@@ -31,21 +31,39 @@ export const allowOutdated = v.optional(
 
 const namesShown = 10;
 
+type Hosts = readonly { readonly name: string; readonly state: string; readonly featureLevel: number }[];
+
+function namesBelow(level: number, hosts: Hosts): readonly string[] {
+  return hosts.flatMap((host) => (host.state !== "ejected" && host.featureLevel < level ? host.name : [])).toSorted();
+}
+
+/**
+ * Returns a sentence for each record that members are too old for, which says what they will block.
+ * @throws HOSTS_OUTDATED instead, unless `isAllowed`
+ */
+export function checkOutdated(needs: readonly Need[], hosts: Hosts, isAllowed: boolean): readonly string[] {
+  if (!isAllowed) refuseOutdated(needs, hosts);
+  return needs.flatMap(({ what, level }) => {
+    const names = level > firstLevel ? namesBelow(level, hosts) : [];
+    if (names.length === 0) return [];
+    const [, kind, namespace] = /^(policy|cluster-policy|namespace)\/([^/]+)/.exec(what) ?? [];
+    const where = kind === "policy" ? ` in the namespace ${namespace}` : "";
+    const traffic = kind ? `of ${names.length === 1 ? "its" : "their"} containers${where}` : "of that host";
+    return `${abridged(names, namesShown)} cannot read ${what}, and will block all traffic ${traffic} until upgraded`;
+  });
+}
+
 /**
  * Refuses records that a member is too old to enforce. Offline members count too, because they get the records later.
  * @throws HOSTS_OUTDATED
  */
-export function refuseOutdated(
-  needs: readonly Need[],
-  hosts: readonly { readonly name: string; readonly state: string; readonly featureLevel: number }[],
-): void {
+export function refuseOutdated(needs: readonly Need[], hosts: Hosts): void {
   const level = maxOf(
     needs.map((need) => need.level),
     firstLevel,
   );
-  const outdated = hosts.filter((host) => host.state !== "ejected" && host.featureLevel < level);
-  if (outdated.length === 0) return;
-  const names = outdated.map(({ name }) => name).toSorted();
+  const names = namesBelow(level, hosts);
+  if (names.length === 0) return;
   const what = needs.find((need) => need.level === level)?.what;
   const [verb, them] = names.length === 1 ? ["runs", "that host"] : ["run", "those hosts"];
   throw apiError(

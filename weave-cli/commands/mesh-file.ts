@@ -12,7 +12,8 @@ function withOptions(made: Command): Command {
       "--prune",
       "also remove what the file lacks, except on hosts that it does not name, and networks of a runtime",
     )
-    .option("--accept <HOST>", "on an admin: give the member with this name or key its grants; repeatable", repeated);
+    .option("--accept <HOST>", "on an admin: give the member with this name or key its grants; repeatable", repeated)
+    .addOption(allowOutdatedOption());
 }
 
 export function addCommands(program: Command): void {
@@ -31,9 +32,7 @@ export function addCommands(program: Command): void {
         ],
       }),
     ),
-  )
-    .addOption(allowOutdatedOption())
-    .action(lazily(async () => (await load()).apply));
+  ).action(lazily(async () => (await load()).apply));
 
   withOptions(
     command(program, {

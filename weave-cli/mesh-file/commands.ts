@@ -8,7 +8,7 @@ import { escapeControls } from "../../base/printable.ts";
 import { type Change, printEnforced, type WaitOptions } from "../enforcement.ts";
 import { cliError } from "../error.ts";
 import { note, type OutputOptions, print, printLines } from "../output.ts";
-import { followEffect, predictEffect } from "../plan/effect.ts";
+import { followEffect, predictEffect, withOutdated } from "../plan/effect.ts";
 import { changeLines, type Effect, effectLines, planJson, planLines } from "../plan/plan-text.ts";
 import { type ApplyOptions, applyFile, diffFile, exportMesh } from "./operations.ts";
 import type { Plan, UnacceptedHost } from "./plan.ts";
@@ -24,8 +24,9 @@ export async function apply(path: string, options: Options): Promise<void> {
   const printStep = (step: Step) => {
     if (!options.json) printLines(changeLines(step).join("\n"));
   };
-  const plan = await applyFile(client, file, options, printStep, async (steps) => {
-    effect = await followEffect(client, steps);
+  const plan = await applyFile(client, file, options, printStep, async (steps, outdated) => {
+    const followed = await followEffect(client, steps);
+    effect = async () => withOutdated(await followed(), outdated);
   });
   const connections = await effect();
   const { published } = await client.call("GET /v1/published");
@@ -56,7 +57,7 @@ export async function apply(path: string, options: Options): Promise<void> {
 export async function diff(path: string, options: Options): Promise<void> {
   const client = new WeaveClient();
   const plan = await diffFile(client, await load(path), options);
-  const connections = await predictEffect(client, plan.steps);
+  const connections = withOutdated(await predictEffect(client, plan.steps), plan.outdated);
   const { result, text } = reportOf(plan, connections, planLines({ changes: plan.steps, connections }));
   print(options, result, () => text);
   noteWarnings(result, options);

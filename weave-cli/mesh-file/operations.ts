@@ -5,7 +5,7 @@
 
 import type { WeaveClient } from "../../api/client.ts";
 import { apiError } from "../../api/error.ts";
-import { type Need, refuseOutdated } from "../../api/feature-level.ts";
+import { checkOutdated, type Need } from "../../api/feature-level.ts";
 import type { PolicyAppliedView } from "../../api/policy.ts";
 import { policyIdOf } from "../../api/policy-types.ts";
 import type { RequestOf } from "../../api/routes.ts";
@@ -53,36 +53,39 @@ async function readMesh(client: Client, others?: Mesh["others"]): Promise<Mesh> 
   return { ...mesh, others: new Map(answers.map(({ key, settings }) => [key, settings])) };
 }
 
-/** Plans the steps, but runs none. @throws MESH_FILE_INVALID, HOST_NOT_ACCEPTED, and the errors of `readMesh` */
+/**
+ * Plans the steps, but runs none. `outdated` has the sentences of `checkOutdated`.
+ * @throws MESH_FILE_INVALID, HOST_NOT_ACCEPTED, HOSTS_OUTDATED, and the errors of `readMesh`
+ */
 export async function diffFile(
   client: Client,
   file: ReadFile,
-  { prune = false, accept = [] }: ApplyOptions,
-): Promise<Plan> {
+  { prune = false, accept = [], allowOutdated = false }: ApplyOptions,
+): Promise<Plan & { readonly outdated: readonly string[] }> {
   const mesh = await readMesh(client);
   checkFile(file, mesh, prune);
-  return planOf({ file, mesh, prune }, accept);
+  const plan = planOf({ file, mesh, prune }, accept);
+  return { ...plan, outdated: checkOutdated(needsOf(file, plan), mesh.members, allowOutdated) };
 }
 
 /**
  * Applies a mesh file. Returns the steps that ran, with their warnings and the settings that still wait. Stops at the
  * first step that fails, because later steps may give access that the failed step should have limited.
  * @param done called after each step
- * @param begin called with the planned steps, before the first one runs
- * @throws the errors of `diffFile` and HOSTS_OUTDATED, before any change; the router's error, with the file's line; MESH_FILE_CONTESTED
+ * @param begin called with the planned steps and the sentences of `checkOutdated`, before the first one runs
+ * @throws the errors of `diffFile`, before any change; the router's error, with the file's line; MESH_FILE_CONTESTED
  */
 export async function applyFile(
   client: Client,
   file: ReadFile,
   { prune = false, accept = [], allowOutdated = false }: ApplyOptions,
   done: (step: Step) => void = () => {},
-  begin: (steps: readonly Step[]) => Promise<void> = async () => {},
+  begin: (steps: readonly Step[], outdated: readonly string[]) => Promise<void> = async () => {},
 ): Promise<Plan> {
   let mesh = await readMesh(client);
   checkFile(file, mesh, prune);
   let plan = planOf({ file, mesh, prune }, accept);
-  if (!allowOutdated) refuseOutdated(needsOf(file, plan), mesh.members);
-  await begin(plan.steps);
+  await begin(plan.steps, checkOutdated(needsOf(file, plan), mesh.members, allowOutdated));
   const ran: Step[] = [];
   const warnings: string[] = [];
   for (let round = 1; plan.steps.length > 0; round++) {

@@ -56,6 +56,11 @@ async function requestEffect(client: Client, steps: readonly Step[]): Promise<Ef
   return { ...view, unchecked: steps.flatMap((step) => (unchecked.has(step.call) ? step.setting : [])) };
 }
 
+/** Adds the sentences of `checkOutdated` to an effect. */
+export function withOutdated(effect: Effect | null, outdated: readonly string[] = []): Effect | null {
+  return effect === null || outdated.length === 0 ? effect : { ...effect, outdated };
+}
+
 /** The exit status of a dry run: 1 if a verdict changes, 6 if that is not certain, and otherwise 0. */
 export function dryRunStatus(effect: Effect | null): number {
   if (effect === null) return 0;

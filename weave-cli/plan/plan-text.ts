@@ -11,6 +11,8 @@ import type { Change } from "./changes.ts";
 export interface Effect extends Omit<PlanView, "unchecked"> {
   /** The settings whose effect is not known, as in `Change.setting`. */
   readonly unchecked: readonly string[];
+  /** The sentences of `checkOutdated`, if there are any. The lists of connections omit what those hosts will block. */
+  readonly outdated?: readonly string[];
 }
 
 export interface Plan {
@@ -92,7 +94,7 @@ export function effectLines(effect: Effect | null, isDryRun: boolean): readonly 
 }
 
 /** Says why the lists of connections may be incomplete. There are no lines if they are complete. */
-export function gapsOf({ hosts, unknown, unchecked }: Effect): readonly string[] {
+export function gapsOf({ hosts, unknown, unchecked, outdated = [] }: Effect): readonly string[] {
   const bySentence = Map.groupBy(unknown, ({ sentence }) => sentence);
   const unknownLines = Array.from(bySentence, ([sentence, same]) => {
     const listed = same.map(
@@ -101,6 +103,11 @@ export function gapsOf({ hosts, unknown, unchecked }: Effect): readonly string[]
     return `the verdict on ${plural(same.length, "connection")} is unknown, because ${sentence}: ${abridged(listed, 3)}`;
   });
   return [
+    ...abridgedLines(
+      outdated.map((sentence) => `${sentence}; this plan does not list those connections`),
+      itemsShown,
+      "changes that hosts are too old for, which --json lists",
+    ),
     ...gapLines(hosts).map((line) => `some connections were not checked: ${line}`),
     ...abridgedLines(unknownLines, itemsShown, "reasons for unknown verdicts, which --json lists"),
     ...(unchecked.length === 0

@@ -6,9 +6,11 @@ import { text as textOf } from "node:stream/consumers";
 import { isDeepStrictEqual } from "node:util";
 import { type Document, parseAllDocuments, type Tags } from "yaml";
 import { WeaveClient } from "../../api/client.ts";
+import { checkOutdated } from "../../api/feature-level.ts";
 import type { PolicyAppliedView } from "../../api/policy.ts";
 import { type PolicyName, policyIdOf } from "../../api/policy-types.ts";
 import { WeaveError } from "../../base/error.ts";
+import { sharedValuesOf } from "../../features/policy/mesh-objects.ts";
 import type { WaitOptions } from "../enforcement.ts";
 import { cliError } from "../error.ts";
 import { note } from "../output.ts";
@@ -57,15 +59,19 @@ export async function apply(
   const manifests = (await Promise.all(paths.map(filesAt))).flat().flatMap(([file, text]) => manifestsIn(file, text));
   if (manifests.length === 0) throw unusable(paths.join(" "), "has no manifest");
   const client = new WeaveClient();
-  const hasPods = (await client.call("GET /v1/members")).members.some(({ cluster }) => cluster !== null);
+  const { members } = await client.call("GET /v1/members");
+  const hasPods = members.some(({ cluster }) => cluster !== null);
   try {
     const request = { manifests: manifests.map(({ value }) => value) };
     const send = async () => {
       const answer = await client.call("POST /v1/policy/objects", { ...request, allowOutdated });
       return { fields: answer, notes: idleLines(answer) };
     };
-    if (dryRun) printDryRun(await planEdit(client, request), options);
-    else await makeEdit(client, request, options, send);
+    // In an ordinary run, the router does the refusing.
+    const needs = dryRun || allowOutdated ? sharedValuesOf(request.manifests).needs : [];
+    const edit = { ...request, outdated: checkOutdated(needs, members, allowOutdated) };
+    if (dryRun) printDryRun(await planEdit(client, edit), options);
+    else await makeEdit(client, edit, options, send);
     if (hasPods && !json) note("These policies do not protect pods. For pods, use kubectl apply");
   } catch (error) {
     const { code, message, facts } = error as WeaveError;

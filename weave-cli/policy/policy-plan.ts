@@ -5,10 +5,13 @@ import { printEnforced, type WaitOptions } from "../enforcement.ts";
 import { print, printLines } from "../output.ts";
 import { type Call, call } from "../plan/call.ts";
 import { policyChange } from "../plan/changes.ts";
-import { dryRunStatus, followEffect, predictEffect } from "../plan/effect.ts";
+import { dryRunStatus, followEffect, predictEffect, withOutdated } from "../plan/effect.ts";
 import { changeLines, effectLines, type Plan, planJson, planLines } from "../plan/plan-text.ts";
 
-export type PolicyEdit = { readonly manifests: readonly unknown[] } | { readonly removed: PolicyName };
+export type PolicyEdit = ({ readonly manifests: readonly unknown[] } | { readonly removed: PolicyName }) & {
+  /** The sentences of `checkOutdated`. */
+  readonly outdated?: readonly string[];
+};
 
 /** The result of the request that makes a change. */
 interface Done {
@@ -19,7 +22,7 @@ interface Done {
 }
 
 export function callOf(edit: PolicyEdit): Call {
-  if ("manifests" in edit) return call("POST /v1/policy/objects", edit);
+  if ("manifests" in edit) return call("POST /v1/policy/objects", { manifests: edit.manifests });
   const { namespace, name } = edit.removed;
   return namespace === undefined
     ? call("DELETE /v1/policy/cluster-policies/{name}", { name })
@@ -27,7 +30,7 @@ export function callOf(edit: PolicyEdit): Call {
 }
 
 async function changesOf(client: WeaveClient, edit: PolicyEdit): Promise<Plan["changes"]> {
-  const request = "manifests" in edit ? edit : { removed: [edit.removed] };
+  const request = "manifests" in edit ? { manifests: edit.manifests } : { removed: [edit.removed] };
   return (await client.call("POST /v1/policy/changes", request)).changes.map(policyChange);
 }
 
@@ -35,7 +38,8 @@ const stepsOf = (edit: PolicyEdit) => [{ setting: "policies", call: callOf(edit)
 
 /** Returns the plan, and changes nothing. @throws POLICY_INVALID */
 export async function planEdit(client: WeaveClient, edit: PolicyEdit): Promise<Plan> {
-  return { changes: await changesOf(client, edit), connections: await predictEffect(client, stepsOf(edit)) };
+  const changes = await changesOf(client, edit);
+  return { changes, connections: withOutdated(await predictEffect(client, stepsOf(edit)), edit.outdated) };
 }
 
 /** Prints the plan of a dry run, and sets the exit status. */
@@ -60,7 +64,7 @@ export async function makeEdit(
   const { fields, notes = [] } = await send();
   const lines = changes.length > 0 ? changes.flatMap(changeLines) : ["Nothing to change."];
   if (!options.json) printLines([...lines, ...notes].join("\n"));
-  const result = { ...fields, ...planJson({ changes, connections: await effect() }) };
+  const result = { ...fields, ...planJson({ changes, connections: withOutdated(await effect(), edit.outdated) }) };
   await printEnforced(client, options, { kinds: ["policies"] }, result, ({ connections }) =>
     effectLines(connections, false).join("\n"),
   );

@@ -108,6 +108,8 @@ test("the admin refuses what older hosts cannot enforce, names them, and changes
   const confining = { networks: { extra: {} }, hosts: { h3: { confinement: ["extra", networkOfNewTerm] } } };
   for (const words of [
     `policy apply ${await fileOf(closeDatabases)}`,
+    `policy apply --dry-run ${await fileOf(closeDatabases)}`,
+    `diff ${await lab.file("mesh.json", JSON.stringify(mesh))}`,
     `apply ${await lab.file("mesh.json", JSON.stringify(mesh))}`,
     `apply --accept h3 ${await lab.file("confining.json", JSON.stringify(confining))}`,
     `host confine h3 weave ${networkOfNewTerm}`,
@@ -126,6 +128,7 @@ test("the admin refuses what older hosts cannot enforce, names them, and changes
 test("after an override, an older host closes the policy's namespace and says so", async () => {
   const { status, stdout, stderr } = await onAdmin(`policy apply --allow-outdated ${await fileOf(closeDatabases)}`);
   expect([status === 0, stdout + stderr]).toEqual([false, expect.stringContaining("Upgrade weave on h2")]);
+  expect(stdout).toContain("! h2, h3 cannot read policy/shop/databases, and will block all traffic");
   expect(await answering()).toBe("oldBlog friend");
   const problem = "policy/shop/databases needs feature level 2, so h2 blocks all traffic of its containers";
   expect(await lab.says("h2", "weave status")).toContain(
