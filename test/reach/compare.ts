@@ -84,9 +84,9 @@ class Judge {
     const leaks = this.#leaksAs(sightings, connection, crafted);
     if (leaks.length === 0 || !crafted?.shape.includes("IPsec")) return leaks;
     // To the rules, an Authentication Header is a protocol without ports, like ICMP. No IP stack here has a key for it.
-    const portless = this.#decisions
-      .keys()
-      .find(({ from, address, port }) => from === connection.from && address === connection.address && port === 0);
+    const portless = [...this.#decisions.keys()].find(
+      ({ from, address, port }) => from === connection.from && address === connection.address && port === 0,
+    );
     const remaining = portless ? this.#leaksAs(leaks, portless, crafted) : leaks;
     return leaks.filter((sighting) => sighting.interface === "" || remaining.includes(sighting));
   }
