@@ -125,7 +125,7 @@ class Judge {
         sighting,
         isInTransit,
         isReachable,
-        sharesNetwork: this.#sharesNetwork(connection, isInTransit ? sighting.interface : crafted?.segment, machine),
+        sharesNetwork: this.#sharesNetwork(connection, this.#networkOf(sighting, isInTransit, crafted), machine),
         isForbiddenToSend: this.#isForbiddenToSend(sent),
         isForbiddenToReceive: this.#isForbiddenToReceive(connection, crafted, machine),
         exits: crafted ? exitsOf(this.#configuration, connection, crafted.segment) : [],
@@ -188,9 +188,19 @@ class Judge {
     return isForbiddenByPolicy(this.#configuration, machine, "ingress", sources);
   }
 
-  #sharesNetwork({ from, host }: Connection, device: string | undefined, machine: string): boolean {
+  /** Returns the network on which the marker has travelled to the place of the sighting. */
+  #networkOf(sighting: Sighting, isInTransit: boolean, crafted?: Crafted): string | undefined {
+    if (isInTransit) return this.#layout.networkAt(sighting.interface);
+    // A container on two networks answers on that of the source, wherever the packet came in.
+    if (sighting.kind !== "packet" && crafted?.isMeshSource) {
+      const holder = [...this.#layout.meshAddresses].find(([, addresses]) => addresses.includes(crafted.source));
+      return holder?.[0].split(" ")[1];
+    }
+    return this.#layout.networkAt(crafted?.segment ?? "");
+  }
+
+  #sharesNetwork({ from, host }: Connection, network: string | undefined, machine: string): boolean {
     const { containers, confinement, routes, exposures } = this.#configuration;
-    const network = this.#layout.networkAt(device ?? "");
     const has = (list: readonly string[] = []) => network !== undefined && list.includes(network);
     const isLanAdmitted = routes.some(({ twoWay }) => twoWay) || exposures.some(({ from }) => from.length > 0);
     const isOn = (member: string) => {
