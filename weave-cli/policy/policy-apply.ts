@@ -133,12 +133,20 @@ export async function withdraw(
 
 /**
  * A name without a namespace means a ClusterNetworkPolicy or a policy in `default`.
- * @throws POLICY_AMBIGUOUS when both exist
+ * @throws POLICY_AMBIGUOUS when both exist; POLICY_UNKNOWN when only other namespaces have the name
  */
 export function policyToDelete(policies: readonly PolicyName[], text: string): PolicyName {
   const slash = text.indexOf("/");
   if (slash !== -1) return { namespace: text.slice(0, slash), name: text.slice(slash + 1) };
   const ids = new Set(policies.map(policyIdOf));
+  const namesakes = [...ids].filter((id) => id.endsWith(`/${text}`));
+  // The router would take this for a repeated removal if `default` once had such a policy, and report success.
+  if (!ids.has(text) && !ids.has(`default/${text}`) && namesakes.length > 0)
+    throw cliError(
+      "POLICY_UNKNOWN",
+      `the namespace default has no policy ${text}. Give the full name, as in weave policy rm ${namesakes[0]}`,
+      { policy: text },
+    );
   if (!ids.has(text)) return { namespace: "default", name: text };
   if (!ids.has(`default/${text}`)) return { name: text };
   throw cliError(

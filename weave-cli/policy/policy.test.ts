@@ -86,5 +86,9 @@ test("a name that a cluster policy and a policy in default share deletes neither
   expect(policyToDelete(both, "default/guard")).toEqual({ namespace: "default", name: "guard" });
   expect(policyToDelete(both.slice(0, 1), "guard")).toEqual({ name: "guard" });
   expect(policyToDelete(both.slice(1), "guard")).toEqual({ namespace: "default", name: "guard" });
-  expect(policyToDelete(policies, "db")).toEqual({ namespace: "default", name: "db" });
+  expect(policyToDelete(policies, "gone")).toEqual({ namespace: "default", name: "gone" });
+});
+
+test("a name without its namespace deletes nothing, and the error has the full name", () => {
+  expect(() => policyToDelete(policies, "db")).toThrow(/weave policy rm shop\/db$/);
 });
