@@ -41,6 +41,7 @@ export const diagnoses = {
   "firewall-dns": "a rule drops DNS between containers and this host",
   dns: "the DNS server does not answer",
   "service-addresses": "a container has lost the rules that translate service addresses",
+  enforcement: "another host has failed to apply the mesh's policies or other restrictions",
   "feature-level": "this release is too old for a policy or another record of an admin",
   "docker-starts": "containers wait for weave to start them after Docker's own start",
   // The paths to other hosts.

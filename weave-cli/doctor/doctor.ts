@@ -22,6 +22,7 @@ import { routerProgram } from "../../host/program.ts";
 import { run } from "../../host/run.ts";
 import { atMost } from "../../host/serialize.ts";
 import { isInUserNamespace, privilegeRemedy } from "../../host/system/user-namespace.ts";
+import { currentEnforcement } from "../enforcement.ts";
 import { exitStatuses } from "../exit-code.ts";
 import { note, print } from "../output.ts";
 import { plural } from "../render.ts";
@@ -300,11 +301,13 @@ async function meshFacts(client: WeaveClient, status: StatusView): Promise<MeshF
     return probe !== undefined && !(probe.reachable && pathless.includes(name)) ? [probe] : [];
   };
   const listing = client.call("GET /v1/hosts").catch(fallBackTo(undefined, "doctor-cannot-list-the-hosts"));
+  const asking = currentEnforcement(client).catch(fallBackTo(undefined, "doctor-reports-unasked-hosts"));
   const probes = (await Promise.all(names.map(probeOf))).flat();
-  const hosts = await listing;
+  const [hosts, enforcement] = await Promise.all([listing, asking]);
   return {
     status: await client.call("GET /v1/status"),
     hosts,
+    enforcement,
     ready: await client.call("GET /v1/ready"),
     version,
     probes: probes.toSorted((a, b) => (a.to.name < b.to.name ? -1 : 1)),

@@ -31,6 +31,7 @@ function facts(rest: object = {}, status: object = {}): MeshFacts {
   return {
     status: {
       router: {
+        id: "02:h1",
         version: "1.0.0",
         warnings: [],
         uptimeMs: 1,
@@ -52,6 +53,7 @@ function facts(rest: object = {}, status: object = {}): MeshFacts {
     probes: [probe("h2", {})],
     unprobed: 0,
     hosts: [],
+    enforcement: { hosts: [] },
     ...rest,
   } as unknown as MeshFacts;
 }
@@ -143,4 +145,12 @@ test("whose clock is off is told by the others", () => {
   expect(clocks(null, 900, -4_000)).toEqual([]);
   expect(clocks(-90_000, 10)).toEqual(["the clock of h2 is 1m 30s behind this host's"]);
   expect(clocks(60_000, 60_500, 0)).toEqual(["this host's clock is 1m 0s behind those of 2 connected hosts"]);
+});
+
+test("another host that has failed to apply the restrictions is a warning", () => {
+  const causes = { h1: "failure", h2: null, h3: "failure", h4: "busy" };
+  const hosts = Object.entries(causes).map(([name, cause]) => ({ id: `02:${name}`, name, cause }));
+  expect(problems(facts({ enforcement: { hosts } }))).toEqual([
+    expect.stringMatching(/^warn\w* enforcement: run weave doctor on h3$/),
+  ]);
 });

@@ -3,6 +3,7 @@
  */
 
 import type { TraceView } from "../../api/diagnosis.ts";
+import type { EnforcementView } from "../../api/enforcement.ts";
 import { hostArgument, hostLabel } from "../../api/host-label.ts";
 import type { HostView } from "../../api/hosts.ts";
 import type { ConnectionView, ReadyView, StatusView } from "../../api/status.ts";
@@ -37,6 +38,8 @@ export interface MeshFacts {
   readonly unprobed: number;
   /** All hosts of the mesh. Undefined if the router did not list them in time. */
   readonly hosts?: readonly HostView[] | undefined;
+  /** Which hosts enforce the mesh's restrictions. Undefined if the router did not answer. */
+  readonly enforcement: EnforcementView | undefined;
 }
 
 /**
@@ -68,6 +71,7 @@ export function meshFindings(facts: MeshFacts): readonly Finding[] {
     ...readiness(facts),
     // The text of a router's warning already contains its effect and remedy, so `why` and `next` stay empty.
     ...otherWarnings(facts).map((text) => warn("router", text, "", "")),
+    ...failedEnforcement(facts),
     ...uplinkFindings(status.uplinks),
     ...clockFindings(status.connections),
     ...failingConnections(status).map((connection) => connectionFinding(connection, status)),
@@ -114,6 +118,25 @@ function singleHosts({ hosts, status }: MeshFacts): readonly Finding[] {
   if (texts.length + unknown.length === 0) return [ok("single-host", "no two hosts depend on a single other host")];
   const next = `forward TCP and UDP port ${status.router.port} to one host of each pair, or add a second host that both can reach`;
   return [...texts.map((text) => ({ ...ok("single-host", text), next })), ...unknown];
+}
+
+/**
+ * Finds other hosts that have failed to apply the mesh's restrictions. This host's own failures, offline hosts and
+ * another recovery key have findings of their own.
+ */
+function failedEnforcement({ enforcement, status }: MeshFacts): readonly Finding[] {
+  if (enforcement === undefined)
+    return [unchecked("enforcement", "the other hosts were not asked what they enforce", "run weave status")];
+  return enforcement.hosts
+    .filter(({ id, cause }) => cause === "failure" && id !== status.router.id)
+    .map(({ name }) =>
+      warn(
+        "enforcement",
+        `${name} has failed to apply the mesh's policies or other restrictions`,
+        "its containers may be unprotected, or cut off",
+        `run weave doctor on ${name}`,
+      ),
+    );
 }
 
 /** The warnings that neither a failed readiness check nor the finding `uplink` reports. */
