@@ -364,7 +364,7 @@ export class MeshNames {
    */
   async revoke(host: PeerKey, name: string): Promise<boolean> {
     if (!this.#approvals.hasRecord(approvalKey(host, name)))
-      throw apiError("NAME_UNKNOWN", `${name} is not approved for this host. See weave dns ls`, { name });
+      throw apiError("NAME_UNKNOWN", `${name} is not approved for that host. See weave dns ls`, { name });
     return this.#approvals.change(approvalKey(host, name), undefined);
   }
 

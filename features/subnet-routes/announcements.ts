@@ -266,7 +266,7 @@ export class Announcements {
     const approvals = isForUse ? this.#uses : this.#approvals;
     const key = { host, id: formatCidr(network) };
     if (approvals.hasRecord(key)) return approvals.change(key, undefined);
-    const text = `${destinationText(network)} is not approved for this host. See weave route ls`;
+    const text = `${destinationText(network)} is not approved for that host. See weave route ls`;
     throw apiError("ROUTE_UNKNOWN", text, { network: destinationText(network) });
   }
 
