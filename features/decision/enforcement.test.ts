@@ -19,9 +19,9 @@ test.each<[DenialReason, RestrictionKind, boolean, string]>([
 ])("%s on a host that has not confirmed the %s (in use: %s) is %s", (reason, missed, isInUse, verdict) => {
   const { readings = [] } = enforcementContribution({
     self: home,
-    isEnforcedBy: (_host, kind) => kind !== missed,
+    isEnforcedBy: (_host: unknown, kind: RestrictionKind) => kind !== missed,
     isInUse: () => isInUse,
-  } as EnforcementDeps);
+  } as unknown as EnforcementDeps);
   const snapshot: Snapshot = new Snapshot((wanted) => readings.find(({ part }) => part === wanted)?.read(snapshot));
   const host = { key: office, name: "office", isReachable: true } as Host;
   expect(ifEnforced(snapshot, denied(reason, host, "")).verdict).toBe(verdict);
