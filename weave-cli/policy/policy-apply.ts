@@ -10,9 +10,9 @@ import { checkOutdated } from "../../api/feature-level.ts";
 import type { PolicyAppliedView } from "../../api/policy.ts";
 import { type PolicyName, policyIdOf } from "../../api/policy-types.ts";
 import { WeaveError } from "../../base/error.ts";
-import { sharedValuesOf } from "../../features/policy/mesh-objects.ts";
 import type { WaitOptions } from "../enforcement.ts";
 import { cliError } from "../error.ts";
+import { policyNeeds } from "../mesh-file/policy-needs.ts";
 import { note } from "../output.ts";
 import { lineOf } from "./manifest-line.ts";
 import { callOf, makeEdit, planEdit, printDryRun } from "./policy-plan.ts";
@@ -68,7 +68,7 @@ export async function apply(
       return { fields: answer, notes: idleLines(answer) };
     };
     // In an ordinary run, the router does the refusing.
-    const needs = dryRun || allowOutdated ? sharedValuesOf(request.manifests).needs : [];
+    const needs = dryRun || allowOutdated ? policyNeeds(request.manifests) : [];
     const edit = { ...request, outdated: checkOutdated(needs, members, allowOutdated) };
     if (dryRun) printDryRun(await planEdit(client, edit), options);
     else await makeEdit(client, edit, options, send);
