@@ -11,7 +11,7 @@ const exceptionsShown = 20;
  * @example
  * enforced on 1 of 3 hosts
  *   ! office does not answer. Run weave status on office, and weave launch if its router is down.
- *   laptop is offline, and catches up when it reconnects
+ *   laptop is offline, and may not enforce this until it reconnects
  */
 export function enforcementText({ kinds, hosts }: EnforcementView): string {
   if (hosts.length === 0) return "";
@@ -23,8 +23,8 @@ export function enforcementText({ kinds, hosts }: EnforcementView): string {
   const offline = hosts.flatMap(({ name, state }) => (state === "offline" ? name : []));
   const later =
     offline.length === 1
-      ? "is offline, and catches up when it reconnects"
-      : "are offline, and catch up when they reconnect";
+      ? "is offline, and may not enforce this until it reconnects"
+      : "are offline, and may not enforce this until they reconnect";
   return [
     `enforced on ${enforcing.length} of ${plural(hosts.length, noun)}`,
     ...abridgedLines(exceptions, exceptionsShown, "hosts, which --json lists"),
