@@ -42,7 +42,7 @@ const panelOf = (page: Page) => page.getByRole("complementary");
 test("a click on a refused connection names the policy", () =>
   looking({}, async ({ page }) => {
     await inGraph(page, "photos to backup, refused").locator("circle").click({ force: true });
-    await panelOf(page).getByText("Refused by policy shop/db").waitFor();
+    await panelOf(page).getByText("Denied by policy shop/db").waitFor();
     await page.keyboard.press("Escape");
     await panelOf(page).getByRole("link", { name: "proxy → shop-api-1" }).click();
     await panelOf(page).getByText("Allowed by policy shop/web").waitFor();

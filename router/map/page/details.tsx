@@ -175,12 +175,12 @@ function Verdict({ flow: { from, to, protocol, verdict, reason, policies } }: { 
   if (reason === "egress_label")
     return (
       <p class="verdict denied">
-        <b>Refused by the label weave.egress</b>
+        <b>Denied by the label weave.egress</b>
         To allow it, add {protocol === "any" ? "the names from weave flows" : <code>{to.name ?? to.address}</code>} to
         that label of {from.name}, and create the container again.
       </p>
     );
-  const text = { allowed: "Allowed", denied: "Refused", unknown: "Not known to be allowed" }[verdict];
+  const text = { allowed: "Allowed", denied: "Denied", unknown: "Not known to be allowed" }[verdict];
   const byPolicies = policies.length > 0 && verdict !== "unknown";
   return (
     <p class={`verdict ${verdict}`}>

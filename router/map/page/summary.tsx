@@ -129,7 +129,7 @@ export function Links({ links, most }: { readonly links: readonly Link[]; readon
   const entryOf = (link: Link) => linkEntry(link, most !== undefined && link.tone !== "refused");
   return (
     <>
-      <List title="Refused">{refused.slice(0, most).map(entryOf)}</List>
+      <List title="Denied">{refused.slice(0, most).map(entryOf)}</List>
       {most !== undefined && refused.length > most && (
         <details class="more">
           <summary>{refused.length - most} more refused</summary>

@@ -78,7 +78,7 @@ test("a connection between two other hosts that a policy refuses shows, and a cl
   await lab.settled();
   expect((await lab.exec("h2c1", "ping", "-c1", "-w1", lab.address("h3c1"))).status).not.toBe(0);
   await inGraph("h2c1 to h3c1, refused").press("Enter");
-  await shows("Details", "Refused by policy default/only-h1");
+  await shows("Details", "Denied by policy default/only-h1");
   await page.keyboard.press("Escape");
 });
 
