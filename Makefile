@@ -32,6 +32,7 @@ sources := $(sort $(wildcard */native/*.cc */native/*/*.cc weave-cli/lab/native/
 # $(call objects,FOLDER,EXCEPT): the objects of a folder's sources. The folder comes last, so that a deleted source links again.
 objects = $(patsubst %.cc,$(out)/objects/%.o,$(filter-out $(addprefix $1/,$2),$(sort $(wildcard $1/*.cc)))) $1
 object = $(out)/objects/$1.o
+standard := $(out)/objects/standard.h
 
 # $(call flags,SOURCE)
 flags = -std=c++17 $(warnings) $(optimize) $(sanitize) -fPIC -fvisibility=hidden -DNAPI_VERSION=9 \
@@ -48,7 +49,12 @@ all: $(addprefix $(out)/,datapath.node host.node weave-attach weave-bpf weave-cn
 testing: all datapath ; @:
 
 $(sources:%.cc=$(out)/objects/%.o): $(out)/objects/%.o: %.cc Makefile
-	@echo "compile $<" && mkdir -p $(@D) && $(CXX) $(call flags,$<) -MMD -MP -c $< -o $@
+	@echo "compile $<" && mkdir -p $(@D) && $(CXX) $(call flags,$<) $(addprefix -include ,$(filter $(standard),$^)) -MMD -MP -c $< -o $@
+# Parsing the standard library would take half of the time of most of the datapath's files, so its headers are precompiled.
+$(patsubst %.cc,$(out)/objects/%.o,$(filter datapath/%,$(sources))): $(standard)
+$(standard): Makefile
+	@mkdir -p $(@D) && printf '#include <%s>\n' algorithm array deque functional map memory optional string unordered_map vector >$@ && \
+	  $(CXX) $(call flags,$@) -x c++-header $@ -o $@.gch
 -include $(sources:%.cc=$(out)/objects/%.d)
 
 # The datapath encrypts with BoringSSL if `./weave --install boringssl` has built it, and otherwise with Debian's OpenSSL.
@@ -88,8 +94,9 @@ $(out)/testing/confine: $(call object,datapath/native/testing/confine) $(call ob
 bench := $(call object,datapath/native/testing/thread_bench) $(thread) $(openssl)
 $(out)/testing/thread-bench: $(bench)
 	$(call link,-l:libsodium.a -lcrypto)
-$(out)/testing/path-histories: $(call object,datapath/native/testing/path_histories) $(thread) $(openssl)
-	$(call link,$(foreach name,clock_gettime sendmsg connect getsockname,-Xlinker --wrap=$(name)) -l:libsodium.a -lcrypto)
+# The first definition of a function counts, so path_histories.cc can replace one.
+$(out)/testing/path-histories: $(call object,datapath/native/testing/path_histories) $(thread) $(cipher) $(out)/objects/cipher
+	$(call link,-z muldefs $(foreach name,clock_gettime sendmsg connect getsockname,-Xlinker --wrap=$(name)) -l:libsodium.a -lcrypto)
 # The first definition of a function counts, so the mutated ones replace those in the other objects.
 mutated: build/mutation/thread-bench ; @:
 build/mutation/thread-bench: build/mutation/mutated.o $(bench)

@@ -11,6 +11,7 @@ Only missing Debian packages need root; they are installed through sudo.
   (nothing)  everything that weave needs to run: Debian packages, npm packages, Node 24 and the native code
   dev        also everything that the tests need, including Docker, podman and Chromium
   check      the tools that check format, lint and types
+  compiler   only the Debian packages that weave needs
   node       Node 24 and the npm packages that weave uses; needs no root and no compiler
   npm        also the npm packages that the tests use
   map        the web page that `weave map` serves
@@ -236,7 +237,7 @@ precompile() {
 }
 
 case $kind in
-  '' | dev | check | node | npm | map | boringssl) ;;
+  '' | dev | check | compiler | node | npm | map | boringssl) ;;
   -h | --help)
     echo "$usage"
     exit
@@ -260,6 +261,7 @@ flock --nonblock 9 || { say "waiting for another installation in this clone" && 
 touch build/ready.started
 
 case $kind in
+  compiler) install_debian "$product_packages" ;;
   node) install_npm product ;;
   npm) install_npm dev ;;
   map)
