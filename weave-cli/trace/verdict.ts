@@ -68,6 +68,8 @@ export function verdictOf(connection: Connection, service: Service, attempt: Att
     return { verdict: "reachable", reason: null, sentence, ...(contradiction && { contradiction }) };
   }
   if (denial !== undefined) return failure(denial.reason, stopText(denial));
+  const refusal = refusedSender(connection.from) ?? refusedSender(to);
+  if (refusal !== undefined) return failure("spoofed", refusal);
   if (to.addresses.length === 0) return failure("no_name", missingNameText(connection));
   const [note] = outcome?.notes ?? [];
   if (note !== undefined && attempt.kind !== "unsent") return failure(note.reason, stopText(note));
@@ -87,6 +89,14 @@ export function verdictOf(connection: Connection, service: Service, attempt: Att
   const hint = isUdp ? "Most UDP servers ignore a packet that they do not understand" : hintFor(connection);
   const sentence = `${to.text} did not answer ${packetText(service)}. ${hint}`;
   return { verdict: isUdp ? "unknown" : "not reachable", reason: "no_answer", sentence };
+}
+
+/**
+ * Returns the host's warning about a container whose frames it has dropped, for example because of a changed MAC. The
+ * decision function cannot know that, because it assumes that a container uses its interface as it was given.
+ */
+function refusedSender(end: End): string | undefined {
+  return end.host?.cutOff.find(({ address }) => (end.container ?? end).addresses.includes(address))?.reason;
 }
 
 const report = (host: string) =>
