@@ -152,7 +152,7 @@ test("a healthy mesh raises nothing, until a router has a warning or does not en
   await sleep(16 * minuteMs);
   expect(await fired()).toEqual([]);
   await lab.ok("h1", "touch", await phraseFile());
-  await lab.attach("h2", "--label app=db");
+  const db = await lab.attach("h2", "--label app=db");
   const lock = await lockTables(lab, "h2", ["inet weave_policy"]);
   await lab.apply(networkPolicy("default/db", selecting("db")));
   await untilSeries('ALERTS{alertname="WeaveWarning",alertstate="firing",host="h1",kind="configuration"}');
@@ -160,6 +160,7 @@ test("a healthy mesh raises nothing, until a router has a warning or does not en
   await lock.stop();
   await soon(() => lab.attempt("h1", "weave policy rm db")).toMatchObject({ status: 0 });
   await untilSeries('absent(ALERTS{alertname="WeaveNotEnforced"})');
+  await lab.ok("h2", "weave", "detach", db.path);
 });
 
 test("h1 reports another host's unhealthy container, dead port and warning", { timeout: patienceMs }, async () => {
