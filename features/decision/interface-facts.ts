@@ -1,7 +1,7 @@
 /** The addresses and routes of a host and of its containers, from which `routing.ts` finds a packet's way. */
 import * as v from "valibot";
 import type { Parsed } from "../../api/schema.ts";
-import { parseIp, parsePrefix } from "../../base/ip.ts";
+import { ipOf, parseIp, parsePrefix } from "../../base/ip.ts";
 import { listOf, parsed, textThat, wholeNumber } from "../../base/json/schema.ts";
 import { isPrintable } from "../../base/printable.ts";
 import type { Endpoint } from "./mesh.ts";
@@ -54,6 +54,9 @@ export const interfaceFacts = new HostFacts<InterfaceFacts>("interfaces", Interf
 /** Returns what its host reports about an interface. Undefined if the facts are missing, or the endpoint is recorded. */
 export function interfaceOf(snapshot: Snapshot, endpoint: Endpoint): ContainerInterface | undefined {
   if (endpoint.isRecorded) return undefined;
-  const containers = snapshot.facts(endpoint.host, interfaceFacts)?.containers;
-  return containers?.find(({ id, network }) => id === endpoint.id && network === endpoint.network);
+  const containers = snapshot.facts(endpoint.host, interfaceFacts)?.containers ?? [];
+  // A container can have several interfaces on one network.
+  const candidates = containers.filter(({ id, network }) => id === endpoint.id && network === endpoint.network);
+  const isHeld = (own: string) => endpoint.addresses.includes(ipOf(own));
+  return candidates.find(({ addresses }) => addresses.some(isHeld)) ?? candidates[0];
 }
