@@ -400,7 +400,7 @@ export function featuresOf(
     // A port of `weave publish` is translated before Docker's.
     publishContribution(publish.facts),
     runtimePortsContribution(() =>
-      readRuntimePorts(containers.bridged(), table.all(), platform.policy.readHostNetwork().hasProxy),
+      readRuntimePorts(containers.bridged(), table.all(), platform.policy.hasDockerProxy()),
     ),
     allowlistsContribution(() => allowlists.facts()),
     routesContribution(

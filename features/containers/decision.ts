@@ -2,6 +2,7 @@
 import { unacceptedGrant } from "../../api/network-limit.ts";
 import { formatCidr, parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import { derived } from "../../base/input.ts";
 import { ipOf, type Prefix, parsePrefix } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
 import { getOrCreate } from "../../base/maps.ts";
@@ -36,6 +37,7 @@ interface Deps
     | "hasNodeRole"
     | "confinement"
     | "values"
+    | "kernel"
   > {
   readonly endpoints: EndpointsView<EndpointRow>;
   readonly directory: Pick<DirectoryView, "all" | "of">;
@@ -48,12 +50,15 @@ interface Deps
 
 export function containersContribution(deps: Deps): Contribution {
   let routes: InterfaceFacts["routes"];
+  // Flows take a snapshot whenever a container comes or goes, and listing the addresses dumps all of the host's links.
+  const changes = deps.kernel.changes(({ host, devices }) => host || devices);
+  const addresses = derived({ changes }, () => deps.platform.readHostAddresses());
   return {
     model: portModel,
     readings: [
       meshState.from((snapshot) => readMesh(deps, snapshot)),
       unlistedFacts.from(() => readUnlisted(deps)),
-      interfaceFacts.from(() => ({ ...readInterfaces(deps), routes })),
+      interfaceFacts.from(() => ({ addresses: addresses.get(), routes, containers: readInterfaces(deps) })),
     ],
     async refresh() {
       routes = await deps.platform.listHostRoutes();
@@ -190,14 +195,13 @@ function endpointOf(entry: DirectoryEntry, { identityOf }: Deps): Endpoint {
   };
 }
 
-function readInterfaces({ endpoints, containers, platform }: Deps): InterfaceFacts {
+function readInterfaces({ endpoints, containers }: Deps): InterfaceFacts["containers"] {
   const bridged = new Map(containers.bridged().map(({ id, addresses }) => [id, addresses]));
-  const interfaces = endpoints.all().map((row) => ({
+  return endpoints.all().map((row) => ({
     ...containerInterfaceOf(row),
     routes: prefixesIn(containers.hostRoutes.firstRoutesOf(row)),
     ownAddresses: bridged.get(idOf(row)) ?? [],
   }));
-  return { addresses: platform.readHostAddresses(), containers: interfaces };
 }
 
 function containerInterfaceOf(row: EndpointRow): Omit<ContainerInterface, "routes" | "ownAddresses"> {

@@ -20,7 +20,15 @@ export interface PolicyPlatform {
   forgetConnections(address: string): Promise<void>;
   /** Lists the conntrack entries of these addresses. @throws HOST_NETLINK_REFUSED */
   listConnections(addresses: ReadonlySet<string>): Promise<readonly TrackedConnection[]>;
+  /** Dumps the host's links and addresses. */
   readHostNetwork(): HostNetwork;
+  /** Reads only the field `hasProxy` of `readHostNetwork`, which is much cheaper. */
+  hasDockerProxy(): boolean;
+}
+
+/** Without its proxy, Docker also translates connections to 127.0.0.1, and enables `route_localnet` for that. */
+function hasDockerProxy(): boolean {
+  return readText(`/proc/sys/net/ipv4/conf/${egressBridge}/route_localnet`)?.trim() !== "1";
 }
 
 export const realPolicyPlatform: PolicyPlatform = {
@@ -32,7 +40,7 @@ export const realPolicyPlatform: PolicyPlatform = {
   readHostNetwork: () => ({
     addresses: ownAddresses(),
     egressGateways: (networkInterfaces()[egressBridge] ?? []).flatMap((info) => (info.scopeid ? [] : info.address)),
-    // Without its proxy, Docker also translates connections to 127.0.0.1, and enables `route_localnet` for that.
-    hasProxy: readText(`/proc/sys/net/ipv4/conf/${egressBridge}/route_localnet`)?.trim() !== "1",
+    hasProxy: hasDockerProxy(),
   }),
+  hasDockerProxy,
 };

@@ -1,5 +1,7 @@
 /** The real `Decisions` for a host of a `MemoryMesh`, with the models that a test chooses. */
+
 import { type Cidr, parseCidr } from "../../../base/address.ts";
+import { Revision } from "../../../base/input.ts";
 import { type DecisionDeps, Decisions } from "../../decision/feature.ts";
 import type { Endpoint } from "../../decision/mesh.ts";
 import type { Contribution } from "../../decision/model.ts";
@@ -25,7 +27,7 @@ export function decisionsOf(
     containers: { bridged: () => [], hostRoutes: { firstRoutesOf: () => ["0.0.0.0/0"] } },
     platform: { readHostAddresses: () => [] },
     survey: { watch() {} },
-    kernel: { protections: { missing: () => [] } },
+    kernel: { protections: { missing: () => [] }, changes: () => new Revision() },
     isEnforcedBy: () => true,
     isInUse: () => true,
   } as unknown as DecisionDeps & Parameters<typeof containersContribution>[0];

@@ -18,5 +18,6 @@ export function memoryPolicyPlatform(enforce: (table: PolicyTable, rules: RuleSe
     forgetConnections: nothing,
     listConnections: async () => [],
     readHostNetwork: () => ({ addresses: [], egressGateways: [], hasProxy: true }),
+    hasDockerProxy: () => true,
   };
 }
