@@ -128,7 +128,7 @@ test("commands, metrics and flows show both domains", async () => {
     /shop\/db +egress, ingress +[1-9]\d* +1 +[1-9].*node's containers:.*shop\/db +egress, ingress +[1-9]\d* +1 +[1-9]/s,
   );
   expect(
-    (await sh("h2", "weave policy show shop/db")).match(/Selects: .*(\n {12}.*)*\n {12}shop\/db on h2/g),
+    (await sh("h2", "weave policy show shop/db")).match(/Selects: .*(\n {12}.*)*\n {12}shop\/db on node/g),
   ).toHaveLength(2);
   const metrics = await sh("h2", "curl -s --noproxy '*' 127.0.0.1:6782/metrics");
   for (const name of ["shop/db", "mesh:shop/db"]) expect(metrics).toContain(`{policy="${name}",rule="ingress 1"}`);
