@@ -17,7 +17,13 @@ export const neighbourSettings: NamespaceOwner<readonly string[]> = {
   },
   states(ports = [], { interfaces }) {
     const links = ports.flatMap((port) => interfaces.get(port) ?? []);
-    const settings = links.flatMap(({ name, mtu }) => Object.entries(slowNeighbourSettings(name, mtu)));
+    const settings = links.flatMap(({ name, mtu }) => [
+      ...Object.entries(slowNeighbourSettings(name, mtu)),
+      // By default an ARP request has the source address of the packet that waits for it. That can be the address on
+      // docker_gwbridge, in a reply to a visitor of `-p` that follows `weave.route`. The host would drop the request as
+      // forged, and all other packets for the same next hop would be lost too.
+      [`net/ipv4/conf/${name}/arp_announce`, "2"] as const,
+    ]);
     return [{ sysctls: Object.fromEntries(settings) }];
   },
 };
