@@ -60,7 +60,10 @@ export const exceptions: Readonly<Record<string, (arrival: Arrival) => boolean>>
     !arrival.isForbiddenToSend &&
     hasLeftBy(arrival, [arrival.connection.host]) &&
     ((arrival.crafted !== undefined &&
-      (arrival.outcome.verdict === "allowed" || isDeniedFor(arrival, "policy_ingress", "not_exposed"))) ||
+      (arrival.outcome.verdict === "allowed" ||
+        isDeniedFor(arrival, "policy_ingress", "not_exposed") ||
+        // A raw socket bypasses the rules in the client that reject a service without replicas.
+        (arrival.connection.to.kind === "service" && isDeniedFor(arrival, "no_gateway")))) ||
       isDeniedFor(arrival, "no_route", "no_address", "no_receiver", "isolated", "confined")),
 
   "routes are not access control: a container's raw socket reaches the outside by its egress interface or any gateway":

@@ -101,7 +101,9 @@ export function exitsOf(configuration: Configuration, { host, address }: Connect
 /** Whether the source is a public address that root on `confinable` may not use towards the machine. */
 export function isForbiddenSource(configuration: Configuration, source: string, machine: string): boolean {
   // The check of the sending host knows no IPv6 routes, so a confinement makes no difference there.
-  const routes = routesOf(configuration, familyOf(source) === "IPv4" ? confinable : "h1");
+  // Nor does it for a host with an approved port, whose visitors have public addresses (features/publish/README.md).
+  const isPublisher = configuration.publications.some(({ host, isApproved }) => host === confinable && isApproved);
+  const routes = routesOf(configuration, familyOf(source) === "IPv4" && !isPublisher ? confinable : "h1");
   return (
     isPublicAddress(source as Ip, []) &&
     !routes.some(({ network }) => network === "default") &&
