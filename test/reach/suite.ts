@@ -10,13 +10,15 @@ import { configurationOf, pairOf } from "./seeds.ts";
 
 const printedMax = 5;
 
-/** Returns the seeds that WEAVE_TEST_REACH names, as `7` or `1..200`. @throws if it has another form */
+/** Returns the seeds that WEAVE_TEST_REACH names, as `7`, `1..200` or `7,20..29`. @throws if it has another form */
 function chosenSeeds(): readonly number[] | undefined {
-  const text = process.env["WEAVE_TEST_REACH"];
-  if (text === undefined) return undefined;
+  return process.env["WEAVE_TEST_REACH"]?.split(",").flatMap(seedsIn);
+}
+
+function seedsIn(text: string): readonly number[] {
   const [, first, last = first] = /^(\d+)(?:\.\.(\d+))?$/.exec(text) ?? [];
   if (!(Number(first) <= Number(last)))
-    throw new Error(`WEAVE_TEST_REACH is ${text}. Use a seed, or a range such as 1..200`);
+    throw new Error(`WEAVE_TEST_REACH has "${text}". Use seeds or ranges, such as 7,20..29`);
   return Array.from({ length: Number(last) - Number(first) + 1 }, (_, at) => Number(first) + at);
 }
 
