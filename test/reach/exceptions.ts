@@ -76,7 +76,7 @@ export const exceptions: Readonly<Record<string, (arrival: Arrival) => boolean>>
       !(arrival.isForbiddenToSend || arrival.isForbiddenToReceive) &&
       (arrival.outcome.verdict === "allowed"
         ? arrival.isInTransit || arrival.sighting.machine === "lan"
-        : isDeniedFor(arrival, "no_route", "no_address", "no_gateway", "not_exposed")),
+        : isDeniedFor(arrival, "no_route", "no_address", "no_gateway", "not_exposed", "confined")),
 
   "an outside machine can pose as another one": (arrival) =>
     arrival.connection.from in outside &&
