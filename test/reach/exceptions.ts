@@ -70,13 +70,15 @@ export const exceptions: Readonly<Record<string, (arrival: Arrival) => boolean>>
     (arrival) =>
       arrival.crafted !== undefined &&
       !isForged(arrival) &&
-      !(arrival.connection.from in outside || "network" in arrival.connection.to) &&
+      !(arrival.connection.from in outside) &&
+      // From the outside, the packet may return to a published port like any visitor's.
+      (!("network" in arrival.connection.to) || isDeniedFor(arrival, "private_client")) &&
       hasLeftBy(arrival, arrival.exits) &&
       !isAtGateway(arrival) &&
       !(arrival.isForbiddenToSend || arrival.isForbiddenToReceive) &&
       (arrival.outcome.verdict === "allowed"
         ? arrival.isInTransit || arrival.sighting.machine === "lan"
-        : isDeniedFor(arrival, "no_route", "no_address", "no_gateway", "not_exposed", "confined")),
+        : isDeniedFor(arrival, "no_route", "no_address", "no_gateway", "not_exposed", "confined", "private_client")),
 
   "an outside machine can pose as another one": (arrival) =>
     arrival.connection.from in outside &&
