@@ -72,7 +72,7 @@ test.each([
   ],
   ["an unknown field in a rule", "cluster-policy/all", { ...cluster, ingress: [{ log: true }] }, all],
   ["a newer approval", `route/${office}/10.1.0.0/16`, needing("approval"), []],
-])("%s closes its scope on the hosts that cannot read it, also after a restart", async (_, name, json, expected) => {
+])("%s closes its scope on the hosts that cannot read it, even after a restart", async (_, name, json, expected) => {
   const running = await launch();
   running.set(name, json);
   for (const { mesh, levels, closed, set } of [running, await launch({ [name]: json })]) {

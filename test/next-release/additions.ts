@@ -1,5 +1,5 @@
 /**
- * What a plausible next release adds to this one, as edits of the sources. Each follows the recipe in
+ * The additions of a plausible next release, as edits of the sources. Each follows the recipe in
  * docs/design/compatibility.md. `additions.test.ts` fails as soon as an edit no longer fits.
  */
 

@@ -24,7 +24,7 @@ export function addCommands(program: Command): void {
         usage: "apply <file>",
         summary: "Apply this host's part of a mesh file",
         details:
-          "Run it on each host, with the same FILE; - is standard input. A host applies its own exposure, routes, names and published ports. An admin also applies networks, policies, confinements and approvals. An invalid file changes nothing. Preview the changes with weave diff FILE, and get a first file from weave export.\n\nThe exit status is 0 also if something waits for weave apply on another host. On an admin, it is 1 if a reachable host does not enforce the policies, confinements and revocations, and 5 if a grant or a policy names a host whose key is neither in the file nor accepted.",
+          "Run it on each host, with the same FILE; - is standard input. A host applies its own exposure, routes, names and published ports. An admin also applies networks, policies, confinements and approvals. An invalid file changes nothing. Preview the changes with weave diff FILE, and get a first file from weave export.\n\nThe exit status is 0 even if something waits for weave apply on another host. On an admin, it is 1 if a reachable host does not enforce the policies, confinements and revocations, and 5 if a grant or a policy names a host whose key is neither in the file nor accepted.",
         examples: [
           ["apply mesh.yaml", ""],
           ["apply mesh.yaml --accept vps", "after vps has joined with a new key"],

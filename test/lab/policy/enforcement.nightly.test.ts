@@ -61,7 +61,7 @@ test("policy apply counts exactly the hosts that drop the packets, and says what
   remedy = /On h4, run: (.*)/.exec(stdout)?.[1] ?? "false";
 });
 
-test("status, policy ls, the metrics and the log show the same, also after a restart of the admin", async () => {
+test("status, policy ls, the metrics and the log show the same, even after a restart of the admin", async () => {
   await labKill(lab.name, "h1", "router");
   await labStart(lab.name, "h1");
   await soon(known).toBe("h1 ok, h2 ok, h3 failure, h4 old-key, h5 offline");
