@@ -79,8 +79,11 @@ const model: Model = {
     return isTranslated ? hostSource(snapshot, host, exit, destination) : undefined;
   },
 
-  checkReplies(snapshot, { host, entry, exit }) {
-    if (!snapshot.get(meshState).isRouted || entry.kind !== "host" || !isBridge(exit)) return undefined;
+  checkReplies(snapshot, hop, client) {
+    const { host, entry, exit } = hop;
+    if (!isBridge(exit)) return undefined;
+    if (!snapshot.get(meshState).isRouted) return blockedReply(snapshot, hop, client);
+    if (entry.kind !== "host") return undefined;
     const sentence = `${host.name} accepts no packets from containers, not even replies, because the mesh is routed`;
     return denied("not_exposed", host, sentence, "Connect from a container");
   },
@@ -184,6 +187,26 @@ function mayLeave(mesh: Mesh, guard: Guard, { entry, packet, original, translate
   if (isTranslated && isInIntervals(guard.sites, dialled)) return true;
   const isRouted = guard.exitAddresses.includes(dialled) || isInIntervals(guard.announced, packet.destination);
   return (isRouted && isInRange(mesh, packet.source)) || guard.delegated.includes(packet.destination);
+}
+
+/**
+ * `leavingRules`, for the replies to an outside machine that the host has not masqueraded. A two-way route turns off the
+ * masquerading of `weave expose --from` at once, but opens the return route only when it is approved.
+ */
+function blockedReply(snapshot: Snapshot, hop: Hop, client: string): Denial | undefined {
+  const { host, entry, exit, packet, translatedBy } = hop;
+  if (entry.kind !== "outside" || isBridge(entry) || translatedBy !== undefined || client !== packet.source)
+    return undefined;
+  const guard = snapshot.facts(host.key, accessFacts)?.guard;
+  const reply = { ...packet, source: packet.destination, destination: client };
+  const back = { ...hop, entry: exit, exit: entry, packet: reply, original: reply };
+  if (guard === undefined || mayLeave(snapshot.get(meshState), guard, back)) return undefined;
+  return denied(
+    "not_exposed",
+    host,
+    `${host.name} has no approved route for the replies to ${client}`,
+    `Approve a two-way route to that network, or remove the one that waits: see weave route ls on ${host.name}`,
+  );
 }
 
 /** The host forwards to a container only in a subnet where it has an address. Published ports have their own routes. */
