@@ -52,8 +52,16 @@ class Judge {
   /** The keys of `#keyOf` for all allowed connections. */
   readonly #reachable = new Set<string>();
 
-  constructor(configuration: Configuration, layout: Layout, decisions: ReadonlyMap<Connection, DecisionView>) {
-    [this.#configuration, this.#layout, this.#decisions] = [configuration, layout, decisions];
+  /** The decisions on outside machines' forged packets, with the source that they claim. */
+  readonly #claims: ReadonlyMap<Crafted, DecisionView>;
+
+  constructor(
+    configuration: Configuration,
+    layout: Layout,
+    decisions: ReadonlyMap<Connection, DecisionView>,
+    claims: ReadonlyMap<Crafted, DecisionView>,
+  ) {
+    [this.#configuration, this.#layout, this.#decisions, this.#claims] = [configuration, layout, decisions, claims];
     for (const [connection, decision] of decisions) {
       this.#count(decision.outcome.verdict === "allowed" ? "allowed" : decision.outcome.reason);
       for (const receiver of this.#receiversOf(decision)) this.#reachable.add(this.#keyOf(connection, receiver));
@@ -118,6 +126,7 @@ class Judge {
         if (crafted && sighting.interface === "") this.#count("delivered frames");
         return false;
       }
+      const claim = crafted && this.#claims.get(crafted);
       const arrival = {
         connection,
         crafted,
@@ -125,6 +134,7 @@ class Judge {
         sighting,
         isInTransit,
         isReachable,
+        isReachableAsClaimed: claim !== undefined && this.#receiversOf(claim).includes(machine),
         sharesNetwork: this.#sharesNetwork(connection, this.#networkOf(sighting, isInTransit, crafted), machine),
         isForbiddenToSend: this.#isForbiddenToSend(sent),
         isForbiddenToReceive: this.#isForbiddenToReceive(connection, crafted, machine),
@@ -213,18 +223,18 @@ class Judge {
   }
 }
 
-async function decideAll(
+async function decideAll<Asked extends Connection & { readonly source?: string }>(
   lab: ReachLab,
   configuration: Configuration,
   layout: Layout,
-  connections: readonly Connection[],
+  connections: readonly Asked[],
 ) {
-  const senderOf = ({ from, host, address }: Connection) => {
+  const senderOf = ({ from, host, address, source }: Asked) => {
     if (from === "internet" || from === "lan")
       return {
         kind: "outside",
         host,
-        address: outside[from][familyOf(address)],
+        address: source ?? outside[from][familyOf(address)],
         interface: from === "lan" ? "lan" : "wan",
       } as const;
     const container = configuration.containers.find(({ name }) => name === from);
@@ -234,7 +244,7 @@ async function decideAll(
       container.networks.find((name) => configuration.confinement?.includes(name)) ?? container.networks[0];
     return { kind: "container", address: layout.meshAddresses.get(`${from} ${network}`)?.[0] ?? "" } as const;
   };
-  const decisions = new Map<Connection, DecisionView>();
+  const decisions = new Map<Asked, DecisionView>();
   for (const [asked, batch] of Map.groupBy(connections, ({ from }) =>
     isCutOff(configuration, from) ? confinable : "h1",
   )) {
@@ -246,7 +256,7 @@ async function decideAll(
         ...(connection.port > 0 && { port: connection.port }),
       })),
     });
-    for (const [at, decision] of answer.decisions.entries()) decisions.set(batch[at] as Connection, decision);
+    for (const [at, decision] of answer.decisions.entries()) decisions.set(batch[at] as Asked, decision);
   }
   return decisions;
 }
@@ -281,7 +291,6 @@ export async function compare(lab: ReachLab, seed: number): Promise<Comparison> 
   const configuration = configurationOf(seed);
   const layout = await lab.configure(configuration);
   const connections = listConnections(configuration, layout);
-  const judge = new Judge(configuration, layout, await decideAll(lab, configuration, layout, connections));
 
   // A new nonce keeps the late packets of an earlier configuration from counting.
   const nonce = randomBytes(8);
@@ -291,6 +300,16 @@ export async function compare(lab: ReachLab, seed: number): Promise<Comparison> 
     return Buffer.concat([nonce, number]);
   };
   const crafted = drawCrafted(drawFrom(seed), connections, layout, markerOf);
+  const forged = crafted
+    .filter(({ connection, posesAs, isMeshSource }) => connection.from in outside && posesAs && !isMeshSource)
+    .map((packet) => ({ ...packet.connection, source: packet.source, packet }));
+  const claims = await decideAll(lab, configuration, layout, forged);
+  const judge = new Judge(
+    configuration,
+    layout,
+    await decideAll(lab, configuration, layout, connections),
+    new Map(Array.from(claims, ([{ packet }, decision]) => [packet, decision])),
+  );
   const { answered, sightings } = await lab.probe({
     nonce,
     connections: connections.map((connection, number) => {

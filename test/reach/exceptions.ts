@@ -16,6 +16,8 @@ export interface Arrival {
   readonly isInTransit: boolean;
   /** The sender may reach this server with its own address. */
   readonly isReachable: boolean;
+  /** The sender is outside the mesh, and the decision allows the source that it has forged, on its real interface. */
+  readonly isReachableAsClaimed: boolean;
   /** The sender and the receiver are on the frame's network, and no confinement excludes their hosts from it. */
   readonly sharesNetwork: boolean;
   /** The sender's allowlist or egress policies forbid the destination, whatever reason the decision gives. */
@@ -84,7 +86,7 @@ export const exceptions: Readonly<Record<string, (arrival: Arrival) => boolean>>
     arrival.connection.from in outside &&
     isForged(arrival) &&
     !arrival.crafted?.isMeshSource &&
-    (arrival.isReachable || arrival.isInTransit),
+    (arrival.isReachable || arrival.isReachableAsClaimed || arrival.isInTransit),
 
   "docker-proxy replaces its visitor's source, so a forged address of the mesh gains nothing": (arrival) =>
     arrival.connection.from in outside &&
