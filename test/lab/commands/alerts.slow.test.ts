@@ -121,9 +121,13 @@ const blockMesh = (host: string) =>
 const ask = (host: string) => lab.client(host).call("GET /v1/hosts/containers");
 
 test("a dead host raises its alerts, and an ephemeral one none", { timeout: patienceMs }, async () => {
-  await Promise.all(["h3", "h4"].map((host) => lab.lab("kill", host, "--host")));
-  await Promise.all(["h1", "h2"].map(ask));
+  // h3 must give up h4 first. A starting router lists its last neighbours for 30 s, which is a quarter of an hour here.
+  await lab.lab("kill", "h4", "--host");
+  await Promise.all(["h1", "h2", "h3"].map(ask));
   await untilSeries(`max_over_time(weave_host_up{name="h4"}[${3 * minuteMs}ms]) == 0`);
+  await untilSeries('weave_enforcement_hosts{state="offline"} == 1');
+  await lab.lab("kill", "h3", "--host");
+  await Promise.all(["h1", "h2"].map(ask));
   await expectAlerts(["WeaveHostDown h3", "WeaveScrapeFails h3"], () => lab.lab("start", "h3"), "WeaveNotReady h3");
 });
 
