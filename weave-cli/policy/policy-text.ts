@@ -185,5 +185,7 @@ const nextLine = `\n${" ".repeat(width + 2)}`;
 /** Returns a note if the listed policies may not be in force on this host, with the reason. */
 export function stateNotes({ state, problem }: PolicyStateView): readonly string[] {
   if (state === "unused") return ["  ! this host has no policies, so it allows all connections"];
-  return state === "failing" ? [`  ! the last change failed, so the previous policies are in force: ${problem}`] : [];
+  return state === "failing"
+    ? [`  ! this host cannot write its rules, so it may not enforce these policies: ${problem}`]
+    : [];
 }
