@@ -36,7 +36,13 @@ export const enforcementRoutes = {
     summary: "Report which hosts enforce the mesh's policies, removals, confinements and revocations",
     request: v.object({
       kinds: v.optional(about(requestListOf(v.picklist(restrictionKinds)), "Default: all kinds that are in use.")),
-      except: v.optional(about(requestListOf(word), "Hosts to leave out, such as one that is being confined."), []),
+      except: v.optional(
+        about(
+          requestListOf(word),
+          "Hosts to leave out, such as one that is being confined. They still count for `policies`.",
+        ),
+        [],
+      ),
       timeoutMs: v.optional(
         about(
           v.pipe(integer, v.minValue(0), v.maxValue(barrierMsMax)),

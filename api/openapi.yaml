@@ -205,7 +205,7 @@ paths:
         - name: except
           in: query
           required: false
-          description: Hosts to leave out, such as one that is being confined.
+          description: Hosts to leave out, such as one that is being confined. They still count for `policies`.
           schema:
             type: array
             items: {type: string, minLength: 1, maxLength: 4096}
@@ -7744,8 +7744,8 @@ components:
         state:
           enum: [unused, in-force, failing]
           type: string
-          description: "unused: the router has no policies; failing: the previous policies stay in force, and `problem` has the
-            reason."
+          description: "unused: the router has no policies; failing: the kernel may have earlier rules or none, and `problem` has
+            the reason."
         problem: {anyOf: [{type: string}, {type: "null"}]}
       required: [state, problem]
     PolicyStatusRequest:
@@ -7761,8 +7761,8 @@ components:
         state:
           enum: [unused, in-force, failing]
           type: string
-          description: "unused: the router has no policies; failing: the previous policies stay in force, and `problem` has the
-            reason."
+          description: "unused: the router has no policies; failing: the kernel may have earlier rules or none, and `problem` has
+            the reason."
         problem: {anyOf: [{type: string}, {type: "null"}]}
         dropped:
           type: object

@@ -16,7 +16,7 @@ export type PolicyStateView = Json<typeof PolicyStateView>;
 export const PolicyStateView = v.object({
   state: about(
     v.picklist(["unused", "in-force", "failing"]),
-    "unused: the router has no policies; failing: the previous policies stay in force, and `problem` has the reason.",
+    "unused: the router has no policies; failing: the kernel may have earlier rules or none, and `problem` has the reason.",
   ),
   problem: v.nullable(v.string()),
 });

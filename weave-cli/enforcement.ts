@@ -21,7 +21,7 @@ export interface WaitOptions extends OutputOptions {
 export interface Change {
   /** The default is all kinds that are in use. */
   readonly kinds?: readonly RestrictionKind[];
-  /** Hosts that are not awaited, because the change is directed against them. */
+  /** Hosts against which the change is directed. They are awaited only for policies. */
   readonly except?: readonly string[];
 }
 
@@ -73,6 +73,18 @@ export function currentEnforcement(client: Client, kinds?: Change["kinds"]): Pro
 export async function enforcementOfPolicies(client: Client): Promise<EnforcementView | null> {
   const { kinds } = await client.call("GET /v1/enforcement");
   return kinds.includes("policies") ? currentEnforcement(client, ["policies"]) : null;
+}
+
+/** Warns if hosts are behind. A plan compares stored restrictions, so it does not describe those hosts' real traffic. */
+export async function warnIfNotEnforced(client: Client): Promise<void> {
+  const { hosts } = await currentEnforcement(client);
+  const names = hosts.flatMap(({ name, state, cause }) =>
+    state === "enforced" || state === "offline" || cause === "busy" ? [] : name,
+  );
+  if (names.length === 0) return;
+  note(
+    `weave: warning: the current restrictions are not enforced on ${abridged(names, namesShown)}, so denied connections may pass there. For the reason, run weave status`,
+  );
 }
 
 async function awaitEnforcement(

@@ -2,6 +2,7 @@
 import { type EnforcementView, enforcementStates } from "../../api/enforcement.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { gauge, withReading } from "../../base/metric.ts";
+import type { RestrictionKind } from "../../base/restriction-kinds.ts";
 import type { Feature } from "../feature.ts";
 import type { EnforcementDeps } from "./deps.ts";
 import { Enforcement } from "./enforcement.ts";
@@ -42,7 +43,9 @@ export function enforcementFeature(deps: EnforcementDeps): Enforcement & Feature
     handlers: {
       async "GET /v1/enforcement"({ kinds, except, timeoutMs, isComplete }, signal) {
         const excepted = new Set(except.map((host) => deps.peerKeyOf(host)));
-        const selection = { kinds: kinds && [...new Set(kinds)], includes: (host: PeerKey) => !excepted.has(host) };
+        // The other hosts enforce a confinement, but only a container's own host enforces its policies.
+        const includes = (host: PeerKey, kind: RestrictionKind) => kind === "policies" || !excepted.has(host);
+        const selection = { kinds: kinds && [...new Set(kinds)], includes };
         if (timeoutMs === undefined) return enforcement.report(selection);
         const report = await enforcement.ask(selection, timeoutMs, { signal, isComplete, checksSilent: true });
         if (!report.enforced) monitor.wake();

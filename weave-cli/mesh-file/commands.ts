@@ -81,7 +81,7 @@ async function load(path: string): Promise<ReadFile> {
   return readMeshFile(path, text);
 }
 
-/** All restrictions are awaited, but not on a host that the plan has confined. */
+/** All restrictions are awaited. A host that the plan has confined need only confirm the policies. */
 function changeOf({ steps }: Plan): Change {
   const confinements = steps.filter(
     ({ phase, call }) => phase === "close" && call.route === "POST /v1/members/confine",

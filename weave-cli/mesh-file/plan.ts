@@ -181,7 +181,12 @@ function warningsOf(planning: Planning): readonly string[] {
       return [];
     return `${file.placeOf(["hosts", name, "key"])}: ${name} has a new key. Write it there: ${identity.member.key}`;
   });
-  return [...outdated, ...freeNameWarnings(planning)];
+  const unconfined = Object.entries(file.hosts).flatMap(([name, { confinement }]) =>
+    Array.isArray(confinement) && identityOf(file, mesh, name).member === undefined
+      ? `${file.placeOf(["hosts", name, "confinement"])}: this confinement has no effect, because no member matches ${name}. Check the name with weave host ls`
+      : [],
+  );
+  return [...outdated, ...unconfined, ...freeNameWarnings(planning)];
 }
 
 /**

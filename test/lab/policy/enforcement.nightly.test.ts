@@ -91,6 +91,16 @@ test("a host that is being confined is not awaited, and one whose router is sile
   expect([status, causesOf(JSON.parse(stdout).enforcement)]).toEqual([1, "h1 ok, h3 ok, h4 silent, h5 offline"]);
 });
 
+test("a mesh file that confines a host still reports that the host does not enforce the policies", async () => {
+  const confined = { confinement: ["weave"] };
+  const file = await lab.file("mesh.yaml", JSON.stringify({ hosts: { h3: confined, h33: confined } }));
+  expect((await attempt("h1", `weave diff ${file}`)).stderr).toMatch(/restrictions are not enforced on .*h3/);
+  const { status, stdout, stderr } = await attempt("h1", `weave apply ${file}`);
+  expect(stdout).toMatch(/h3: confinement.*! h3 has failed/s);
+  expect(stderr).toContain("this confinement has no effect, because no member matches h33");
+  expect([status, await open()]).toEqual([1, "h3"]);
+});
+
 test("an offline host fails a command only with --all-hosts, and the admin notices when it has caught up", async () => {
   await lock.stop();
   await soon(open).toBe("");
