@@ -75,16 +75,18 @@ export async function enforcementOfPolicies(client: Client): Promise<Enforcement
   return kinds.includes("policies") ? currentEnforcement(client, ["policies"]) : null;
 }
 
-/** Warns if hosts are behind. A plan compares stored restrictions, so it does not describe those hosts' real traffic. */
-export async function warnIfNotEnforced(client: Client): Promise<void> {
-  const { hosts } = await currentEnforcement(client);
-  const names = hosts.flatMap(({ name, state, cause }) =>
+/**
+ * Returns a warning if hosts are behind, and never rejects. A plan compares stored restrictions, so it may not describe
+ * those hosts' real traffic.
+ */
+export async function enforcementWarning(client: Client): Promise<string | undefined> {
+  const report = await currentEnforcement(client).catch((error: Error) => error);
+  if (report instanceof Error) return `cannot tell which hosts enforce the current restrictions: ${report.message}`;
+  const names = report.hosts.flatMap(({ name, state, cause }) =>
     state === "enforced" || state === "offline" || cause === "busy" ? [] : name,
   );
-  if (names.length === 0) return;
-  note(
-    `weave: warning: the current restrictions are not enforced on ${abridged(names, namesShown)}, so denied connections may pass there. For the reason, run weave status`,
-  );
+  if (names.length === 0) return undefined;
+  return `the current restrictions are not confirmed by ${abridged(names, namesShown)}, so real traffic may differ from this plan. For the reason, run weave status`;
 }
 
 async function awaitEnforcement(

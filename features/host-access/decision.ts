@@ -200,12 +200,13 @@ function blockedReply(snapshot: Snapshot, hop: Hop, client: string): Denial | un
   const guard = snapshot.facts(host.key, accessFacts)?.guard;
   const reply = { ...packet, source: packet.destination, destination: client };
   const back = { ...hop, entry: exit, exit: entry, packet: reply, original: reply };
-  if (guard === undefined || mayLeave(snapshot.get(meshState), guard, back)) return undefined;
+  const mesh = snapshot.get(meshState);
+  if (guard === undefined || mayLeave(mesh, guard, back)) return undefined;
   return denied(
     "not_exposed",
     host,
     `${host.name} has no approved route for the replies to ${client}`,
-    `Approve a two-way route to that network, or remove the one that waits: see weave route ls on ${host.name}`,
+    `If weave route ls shows an unapproved two-way route of ${host.name}, approve or remove it. Otherwise run ${exposeCommand(mesh, networkAt(exit) ?? 0)} there`,
   );
 }
 

@@ -181,11 +181,11 @@ function warningsOf(planning: Planning): readonly string[] {
       return [];
     return `${file.placeOf(["hosts", name, "key"])}: ${name} has a new key. Write it there: ${identity.member.key}`;
   });
-  const unconfined = Object.entries(file.hosts).flatMap(([name, { confinement }]) =>
-    Array.isArray(confinement) && identityOf(file, mesh, name).member === undefined
-      ? `${file.placeOf(["hosts", name, "confinement"])}: this confinement has no effect, because no member matches ${name}. Check the name with weave host ls`
-      : [],
-  );
+  const unconfined = Object.entries(file.hosts).flatMap(([name, { confinement }]) => {
+    const identity = identityOf(file, mesh, name);
+    if (!Array.isArray(confinement) || identity.member !== undefined) return [];
+    return `${file.placeOf(["hosts", name, "confinement"])}: this confinement has no effect until ${identity.reason} and you apply the file again`;
+  });
   return [...outdated, ...unconfined, ...freeNameWarnings(planning)];
 }
 

@@ -47,7 +47,7 @@ export async function approve(host: string, name: string, ports: string, { netwo
   });
   const render = () =>
     undo
-      ? `${host} has lost its approval to publish ${ports} of ${name}. A port stays open if ${name} runs on ${host} itself, or with --masquerade: close it with weave publish rm on ${host}`
+      ? `${host} has no approval to publish ${ports} of ${name}. A port stays open if ${name} runs on ${host} itself, or if it was published with --masquerade: close it with weave publish rm on ${host}`
       : `${host} may publish ${ports} of ${name}`;
   if (undo) await printEnforced(client, options, { kinds: ["ports"] }, answer, render);
   else print(options, answer, render);

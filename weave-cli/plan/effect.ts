@@ -1,7 +1,7 @@
 /** Asks the router how a change affects the recorded connections. */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { WeaveClient } from "../../api/client.ts";
-import { warnIfNotEnforced } from "../enforcement.ts";
+import { enforcementWarning } from "../enforcement.ts";
 import { exitStatuses } from "../exit-code.ts";
 import { note, withProgress } from "../output.ts";
 import type { Call } from "./call.ts";
@@ -31,8 +31,9 @@ const withoutEffect = /^(\w+ \/v1\/(discovery|settings|networks)|(POST|PUT) \/v1
 
 /** Returns the effect that the steps would have, or null if they do not concern connections. */
 export async function predictEffect(client: Client, steps: readonly Step[]): Promise<Effect | null> {
-  const asking = Promise.all([requestEffect(client, steps), warnIfNotEnforced(client)]);
-  const [effect] = await withProgress(askingHosts, asking);
+  const asking = Promise.all([requestEffect(client, steps), enforcementWarning(client)]);
+  const [effect, warning] = await withProgress(askingHosts, asking);
+  if (warning !== undefined) note(`weave: warning: ${warning}`);
   return effect;
 }
 
