@@ -5,8 +5,9 @@
  */
 
 import { type Cidr, cidrSize, formatCidr, formatIpv4, type Ipv4, networkOf } from "../base/address.ts";
+import { mayOwn, type SeparateNetworks, usableRanges } from "./address-rights.ts";
 import type { AddressOwner, HostTerms, IpamReply } from "./ipam-types.ts";
-import { covers, joined, type Range, rangeOf, within, without } from "./range.ts";
+import { covers, type Range, rangeOf, within } from "./range.ts";
 
 export type Refusal = Extract<IpamReply, { readonly ok: false }>;
 
@@ -73,14 +74,17 @@ export function holderText({ container, interface: name }: AddressOwner): string
   return `container ${container} (${name})`;
 }
 
-/** Whether a host may own all of `range`. A confined host may own only addresses of its permitted networks. */
-export function mayOwn({ networks }: Pick<HostTerms, "networks">, range: Range): boolean {
-  return networks === undefined || without(range, joined(networks.map(({ subnet }) => rangeOf(subnet)))).length === 0;
-}
-
-/** Returns a refusal if this host is confined to networks that do not cover `wanted`, and otherwise undefined. */
-export function outsideNetworks(terms: Pick<HostTerms, "networks">, wanted: Cidr): Refusal | undefined {
-  if (mayOwn(terms, rangeOf(wanted))) return undefined;
+/**
+ * Returns a refusal if this host is confined to networks that do not cover `wanted`, and otherwise undefined. Smaller
+ * networks inside `wanted` are no reason to refuse, because the allocator skips their addresses.
+ */
+export function outsideNetworks(
+  terms: Pick<HostTerms, "networks">,
+  separate: SeparateNetworks,
+  wanted: Cidr,
+): Refusal | undefined {
+  const enclosing = separate.filter(({ subnet }) => covers(rangeOf(subnet), rangeOf(wanted)));
+  if (mayOwn(usableRanges(terms, enclosing), rangeOf(wanted))) return undefined;
   return refusal(
     "NETWORK_REFUSED",
     `cannot use addresses of ${formatCidr(wanted)}: ${confinementText(terms.networks ?? [])}`,

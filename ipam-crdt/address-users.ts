@@ -6,10 +6,11 @@
 import type { Cidr, Ipv4 } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { areSameItems } from "../base/lists.ts";
+import { type SeparateNetworks, usableRanges } from "./address-rights.ts";
 import type { Genesis } from "./genesis.ts";
 import type { HostTerms } from "./ipam-types.ts";
 import type { Claim } from "./ownership.ts";
-import { contains, firstEndingAfter, isWithinAny, joined, type Range, rangeOf, within, without } from "./range.ts";
+import { contains, firstEndingAfter, isWithinAny, type Range, within } from "./range.ts";
 import type { Usage } from "./record.ts";
 
 export interface UsedBlock extends Range {
@@ -58,10 +59,11 @@ export function addressUsersOf(
 export function withinTerms(
   blocks: readonly UsedBlock[],
   termsOf: (host: PeerKey) => HostTerms,
-  separate: readonly { readonly subnet: Cidr }[],
+  separate: SeparateNetworks,
 ): readonly UsedBlock[] {
-  const others = joined(separate.map(({ subnet }) => rangeOf(subnet)));
-  const usableBy = (host: PeerKey) => usableRanges(termsOf(host), others);
+  const hostsInUse = new Set(blocks.flatMap(({ hosts }) => hosts));
+  const usable = new Map(Array.from(hostsInUse, (host) => [host, usableRanges(termsOf(host), separate)]));
+  const usableBy = (host: PeerKey) => usable.get(host);
   return blocks.flatMap((block) => {
     if (block.hosts.every((host) => usableBy(host) === undefined)) return block;
     const edges = block.hosts.flatMap((host) =>
@@ -74,15 +76,6 @@ export function withinTerms(
       return hosts.length === 0 ? [] : { start, end, hosts };
     });
   });
-}
-
-/**
- * Returns the sorted, disjoint ranges that a confined host may use, or undefined if the host is not confined.
- * A grant of the default network (prefix length 0) covers all addresses except `others`, those of the other networks.
- */
-function usableRanges({ networks }: HostTerms, others: readonly Range[]): readonly Range[] | undefined {
-  if (networks === undefined) return undefined;
-  return joined(networks.flatMap(({ subnet }) => without(rangeOf(subnet), subnet.prefixLength === 0 ? others : [])));
 }
 
 /** Cuts the floating addresses out of their claims, and merges adjacent blocks that have the same hosts. */

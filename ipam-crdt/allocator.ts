@@ -159,7 +159,7 @@ export class Allocator {
       case "release":
         return this.#release(moment, body.owner, body.address);
       case "borrow": {
-        const outside = body.addresses.map((address) => outsideNetworks(this.#terms, { address, prefixLength: 32 }));
+        const outside = body.addresses.map((address) => this.#outsideNetworks({ address, prefixLength: 32 }));
         if (outside.some(Boolean)) return outside.find(Boolean);
         this.#assigned.borrow(body.addresses);
         return { ok: true, done: true };
@@ -196,7 +196,7 @@ export class Allocator {
     if (!range) return undefined;
     const whole = asked ?? this.#options.defaultSubnet ?? range;
     const subnet = ipRange ?? whole;
-    const wrong = wrongSubnet(subnet, range) ?? outsideNetworks(this.#terms, subnet);
+    const wrong = wrongSubnet(subnet, range) ?? this.#outsideNetworks(subnet);
     if (wrong) return wrong;
     // Even a repeated request waits until the store is checked: a store that was restored from a backup may list an
     // address that was released since.
@@ -229,7 +229,7 @@ export class Allocator {
   #reserve(moment: Moment, { subnet, avoid }: ReserveRequest): IpamReply | undefined {
     const range = this.#replica.ring?.genesis.cidr;
     if (!range || !moment.mayGive) return undefined;
-    const wrong = wrongSubnet(subnet, range) ?? outsideNetworks(this.#terms, subnet);
+    const wrong = wrongSubnet(subnet, range) ?? this.#outsideNetworks(subnet);
     if (wrong) return wrong;
     const windows = preferredIn(subnet, avoid) ?? [rangeOf(subnet)];
     const isRoomy = sizeOf(windows) >= reserveRoomPerMember * this.#replica.authority.members().length;
@@ -252,7 +252,7 @@ export class Allocator {
   #pick(windows: readonly Range[], { now, isCautious }: Moment): Ipv4 | undefined {
     const pickFrom = (ours: readonly Range[]) =>
       this.#assigned.pick(
-        windows.flatMap((window) => within(ours, window)),
+        this.#usable(windows).flatMap((window) => within(ours, window)),
         now,
         isCautious ? this.#options.random : undefined,
       );
@@ -276,7 +276,7 @@ export class Allocator {
     if (!isOurs) return this.#give(owner, wanted);
     const edge = wrongAddress({ address, prefixLength: range.prefixLength });
     if (edge) return edge;
-    const outside = outsideNetworks(this.#terms, { address, prefixLength: 32 });
+    const outside = this.#outsideNetworks({ address, prefixLength: 32 });
     if (outside) return outside;
     if (this.#ownedWithin({ start: address, end: address + 1 }).length > 0) {
       this.#spaceRequests.end({ address, prefixLength: 32 });
@@ -404,12 +404,21 @@ export class Allocator {
     return this.#search(moment, { address, prefixLength: 32 });
   }
 
+  #outsideNetworks(wanted: Cidr): Refusal | undefined {
+    return outsideNetworks(this.#terms, this.#replica.separateNetworks, wanted);
+  }
+
+  /** Returns the parts of `ranges` that this host may use. */
+  #usable(ranges: readonly Range[]): readonly Range[] {
+    return this.#replica.usableParts(this.#replica.identity.key, ranges);
+  }
+
   get #terms(): HostTerms {
     return this.#replica.authority.termsOf(this.#replica.identity.key);
   }
 
   #ownedWithin(window: Range): readonly Range[] {
-    return within(this.#replica.owned(), window);
+    return this.#usable(within(this.#replica.owned(), window));
   }
 }
 

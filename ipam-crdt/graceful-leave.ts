@@ -9,7 +9,7 @@
  */
 import type { PeerKey } from "../base/host-id.ts";
 import { type Millis, never } from "../base/time.ts";
-import { mayOwn } from "./address-checks.ts";
+import { mayOwn } from "./address-rights.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
 import type { Outbox } from "./outbox.ts";
 import { sizeOf } from "./range.ts";
@@ -166,7 +166,10 @@ export class GracefulLeave {
 export function heirAmong(replica: Replica, peers: readonly PeerKey[]): PeerKey | undefined {
   const { identity, authority, ownership } = replica;
   const ours = replica.owned();
-  const mayInherit = (key: PeerKey) => ours.every((range) => mayOwn(authority.termsOf(key), range));
+  const mayInherit = (key: PeerKey) => {
+    const usable = replica.usableBy(key);
+    return ours.every((range) => mayOwn(usable, range));
+  };
   const others = peers.filter((key) => key !== identity.key && mayInherit(key)).toSorted();
   const permanent = others.filter((key) => authority.termsOf(key).ephemeralSeconds === undefined);
   const preferred = permanent.length > 0 ? permanent : others;

@@ -5,13 +5,14 @@ import type { EventOutput, PersistOutput, Wake } from "../base/machine.ts";
 import type { Millis } from "../base/time.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { AddressOwners } from "./address-owners.ts";
+import type { SeparateNetworks } from "./address-rights.ts";
 import type { MeshMode } from "./genesis.ts";
 import type { Range } from "./range.ts";
 
 /**
  * The mesh's membership, which decides whose records count. Only admins may write tokens (which assign a prefix to any
  * host) and decisions (which announce the takeover of a removed host's addresses). Other members can only give away
- * their own addresses. The answer of `wasMember` changes only from false to true.
+ * their own addresses. `wasMember` becomes false again for a host that only a dismissed admin admitted.
  */
 export interface Authority {
   isAdmin(peer: PeerKey): boolean;
@@ -71,6 +72,8 @@ export type IpamInput =
   | { readonly kind: "peers"; readonly present: ReadonlySet<PeerKey> }
   /** The membership has changed, so the dependency `authority` may answer differently. */
   | { readonly kind: "members-changed" }
+  /** The separate networks have changed. Their addresses are closed to hosts that are confined to other networks. */
+  | { readonly kind: "networks"; readonly separate: SeparateNetworks }
   /** Makes this host, an admin, create the mesh's first ring. Ignored if the host has a ring. */
   | { readonly kind: "found"; readonly range: Cidr }
   /**
@@ -252,8 +255,13 @@ export interface IpamStatus {
   readonly ownerOf: (address: Ipv4) => PeerKey | undefined;
   /** Returns the parts of the whole range with their owners, ascending. Empty without a ring. */
   readonly parts: () => readonly RingPart[];
-  /** Returns the addresses that all hosts have assigned, according to their usage records. Cost: O(addresses). */
-  readonly usedAddresses: () => readonly Ipv4[];
+  /**
+   * Returns the addresses that hosts have assigned, according to their usage records. A confined host's record counts
+   * only for addresses that it owns or disputes. Cost: O(addresses).
+   */
+  readonly usedAddresses: (by?: "all" | "unconfined") => readonly Ipv4[];
+  /** The separate networks by which confinements are judged. The list may be empty while no member is confined. */
+  readonly separateNetworks: SeparateNetworks;
   readonly explainAddress: (address: Ipv4) => AddressExplanation;
   readonly explainPeer: (key: PeerKey) => PeerExplanation;
   readonly allocations: readonly { readonly owner: AddressOwner; readonly addresses: readonly Cidr[] }[];

@@ -20,6 +20,7 @@ import { Allocator, type Moment } from "./allocator.ts";
 import { AssignedAddresses } from "./assigned-addresses.ts";
 import { type Genesis, newGenesis } from "./genesis.ts";
 import { GracefulLeave } from "./graceful-leave.ts";
+import { HoardedSpace } from "./hoarded-space.ts";
 import type { IpamInput, IpamOptions, IpamOutput, IpamState, IpamStatus, Ownership } from "./ipam-types.ts";
 import { Messages } from "./messages.ts";
 import { Outbox } from "./outbox.ts";
@@ -60,6 +61,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   readonly #replica: Replica;
   readonly #assigned: AssignedAddresses;
   readonly #ringAdmin: RingAdmin;
+  readonly #hoardedSpace: HoardedSpace;
   readonly #storeCheck: StoreCheck;
   readonly #spaceRequests: SpaceRequests;
   readonly #allocator: Allocator;
@@ -92,6 +94,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     this.#ringAdmin = new RingAdmin(this.#replica, this.#outbox, (now, removed, number) =>
       this.#reconciler.takeOver(now, removed, number),
     );
+    this.#hoardedSpace = new HoardedSpace(this.#replica, this.#outbox);
     this.#spaceRequests = new SpaceRequests(this.#outbox);
     this.#allocator = new Allocator(this.#replica, this.#assigned, this.#spaceRequests, this.#outbox, {
       range,
@@ -134,6 +137,11 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
         break;
       case "unix-time":
         this.#replica.setTime(input.unixMs);
+        // The clock bounds all versions. Now that it has advanced, this host can outbid any record of a hoarder.
+        if (this.#mayGive) this.#hoardedSpace.review(now, this.#present, this.#storeCheck.awaited);
+        break;
+      case "networks":
+        this.#replica.separateNetworks = input.separate;
         break;
       case "members-changed":
         this.#replica.reviewAuthors();

@@ -10,13 +10,13 @@ import type { PeerKey } from "../base/host-id.ts";
 import type { Random } from "../base/random.ts";
 import type { Millis } from "../base/time.ts";
 import type { ChannelState } from "../gossip/gossip-types.ts";
-import { holderText, mayOwn } from "./address-checks.ts";
+import { holderText } from "./address-checks.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
 import { cautiousBlock, donatedBlock, ephemeralGiftMax } from "./donation.ts";
 import { decodeGenesis, type Genesis } from "./genesis.ts";
 import type { GracefulLeave } from "./graceful-leave.ts";
 import type { Outbox } from "./outbox.ts";
-import { alignedBlocks, overlaps, type Range, rangeOf } from "./range.ts";
+import { alignedBlocks, overlaps, type Range, rangeOf, within } from "./range.ts";
 import type { Replica } from "./replica.ts";
 import type { SpaceRequests } from "./space-request.ts";
 import type { StoreCheck } from "./store-check.ts";
@@ -182,7 +182,9 @@ export class Messages {
     if (!replica.ring || !mayGive) return { ...answer, busy: true };
     const wanted = rangeOf({ address, prefixLength });
     const terms = replica.authority.termsOf(from);
-    if (gracefulLeave.left || !mayOwn(terms, wanted)) return answer;
+    const allowed = replica.usableParts(from, [wanted]);
+    if (gracefulLeave.left || allowed.length === 0) return answer;
+    const offered = allowed.flatMap((range) => within(replica.owned(), range));
     const single = prefixLength === 32;
     if (single && assigned.isUsed(address)) {
       const holder = assigned.holder(address);
@@ -192,9 +194,8 @@ export class Messages {
     const most = isEphemeral ? ephemeralGiftMax(replica.ownership?.owned.get(from) ?? [], wanted) : undefined;
     const blockOf = (keepsLeases: boolean) => {
       const busy = single ? [] : assigned.busyRanges(now, keepsLeases);
-      if (storeCheck.givesSmallBlocks)
-        return cautiousBlock(replica.owned(), busy, { address, prefixLength }, random, most);
-      return donatedBlock(replica.owned(), busy, { address, prefixLength }, most);
+      if (storeCheck.givesSmallBlocks) return cautiousBlock(offered, busy, { address, prefixLength }, random, most);
+      return donatedBlock(offered, busy, { address, prefixLength }, most);
     };
     const block = blockOf(true) ?? (message.sparesLeases ? undefined : blockOf(false));
     this.#recentGifts = this.#recentGifts.filter(({ knownAt }) => now < knownAt);

@@ -7,7 +7,7 @@ import type { Ipv4 } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { areSameItems } from "../base/lists.ts";
 import type { Millis } from "../base/time.ts";
-import { mayOwn } from "./address-checks.ts";
+import { mayOwn } from "./address-rights.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
 import { compareAge, type Ownership, ownershipOf } from "./ownership.ts";
 import {
@@ -16,7 +16,6 @@ import {
   isWithinAny,
   joined,
   overlapping,
-  overlaps,
   type Range,
   rangeOf,
   within,
@@ -101,7 +100,7 @@ export class Reconciler {
       if (owner === undefined || owner === identity.key) return [];
       const blocks = within(taken, claim).flatMap(alignedBlocks);
       return blocks
-        .filter((prefix) => this.#replica.hasRoomFor(prefix) && mayOwn(authority.termsOf(owner), rangeOf(prefix)))
+        .filter((prefix) => this.#replica.hasRoomFor(prefix) && mayOwn(this.#replica.usableBy(owner), rangeOf(prefix)))
         .map((prefix) => ({ ...rangeOf(prefix), owner }));
     });
   }
@@ -120,7 +119,7 @@ export class Reconciler {
     for (const dispute of disputes) {
       const [first, second] = dispute.owners as readonly [PeerKey, PeerKey];
       if (!dispute.owners.includes(self)) continue;
-      const offered = first === self ? this.#usedBy(second, dispute).slice(0, yieldedMax) : [dispute];
+      const offered = first === self ? this.#replica.usedBy(second, dispute).slice(0, yieldedMax) : [dispute];
       const unused = offered
         .flatMap((range) => without(range, used))
         .flatMap(alignedBlocks)
@@ -131,13 +130,6 @@ export class Reconciler {
       yielded++;
       if (yielded === yieldedMax) return;
     }
-  }
-
-  /** The addresses in `window` that the peer's usage record lists. */
-  #usedBy(peer: PeerKey, window: Range): readonly Range[] {
-    const blocks = this.#replica.ring?.usageOf(peer)?.blocks ?? [];
-    const near = blocks.filter(({ start }) => overlaps({ start, end: start + blockSize }, window));
-    return within(joined(near.flatMap(usedIn).map((start) => ({ start, end: start + 1 }))), window);
   }
 
   /**
@@ -156,6 +148,8 @@ export class Reconciler {
         (current) => areSameItems(current.owners, [identity.key]) && compareAge(current, claim) < 0,
       );
       if (older.length === 0 || claim.owners.includes(identity.key)) return claim;
+      // A key that only the dismissed admin admitted may be its invention.
+      if (!this.#replica.authority.wasMember(claim.owners[0] as PeerKey)) return claim;
       const unused = within(older, claim).flatMap((range) => without(range, this.#assigned.usedRanges()));
       this.#replica.assign(unused, claim.owners[0] as PeerKey, 0, claims);
       return without(claim, unused).map((rest) => ({ ...claim, ...rest }));

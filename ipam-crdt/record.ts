@@ -185,12 +185,15 @@ export function decisionsIn(set: RecordSet<RingContent>): readonly RingRecord[] 
 function mayWrite(authority: Authority, record: RingRecord, set: RecordSet<RingContent>): boolean {
   const { id, key, author, value } = record;
   if (value.kind === "seal") return authority.isAdmin(author);
-  // A stored record stays valid even if its author is unknown after a change of the recovery key, because the record
-  // says who owns addresses.
   const isStored = set.at(key).some((stored) => stored.id === id);
   if (!needsAdmin(value)) {
     // A transfer to a peer that was never a member would take the addresses out of the mesh.
-    return isStored || (authority.wasMember(author) && (value.kind !== "gift" || authority.wasMember(value.owner)));
+    if (authority.wasMember(author) && (value.kind !== "gift" || authority.wasMember(value.owner))) return true;
+    // A stored record says who owns addresses, so it outlasts its host's admission, as when the recovery key changes.
+    // But after a dismissal the successor has the last word: hosts that it has not adopted own nothing.
+    if (!isStored) return false;
+    const dismissals = [...authority.dismissals().values()];
+    return dismissals.length === 0 || dismissals.some((record) => !isSealed(authority, set, record));
   }
   if (authority.isAdmin(author) || isSealed(authority, set, id)) return true;
   // The author is no longer an admin. Until a current admin has listed which of its records stay valid (a seal), keep

@@ -13,12 +13,14 @@ import type { Identity } from "../crypto/identity.ts";
 import type { DecodeCache } from "../gossip/decode-cache.ts";
 import type { RecordChanges } from "../gossip/record-set.ts";
 import { authorOf, decodeRecords, encodeRecords, isSigned } from "../gossip/signed-record.ts";
+import { type SeparateNetworks, usableRanges } from "./address-rights.ts";
 import { decodeGenesis, type Genesis } from "./genesis.ts";
 import type { Authority } from "./ipam-types.ts";
 import type { Outbox } from "./outbox.ts";
 import { type Claim, compareAge, type Ownership } from "./ownership.ts";
-import { alignedBlocks, joined, overlapping, overlaps, type Range, rangeOf, sizeOf, without } from "./range.ts";
+import { alignedBlocks, joined, overlapping, overlaps, type Range, rangeOf, sizeOf, within, without } from "./range.ts";
 import {
+  blockSize,
   crowdedRecords,
   encodeContent,
   isTransfer,
@@ -28,6 +30,7 @@ import {
   ringKindName,
   tokensMax,
   type Usage,
+  usedIn,
   versionStep,
 } from "./record.ts";
 import { type RecordOrder, Ring } from "./ring.ts";
@@ -72,6 +75,8 @@ export class Replica {
    * them as valid. Each stays here until this host has repeated the transfer.
    */
   voided: readonly Claim[] = [];
+  /** The mesh's separate networks. The list may be empty while no member is confined. */
+  separateNetworks: SeparateNetworks = [];
   readonly #refused: RefusedRecord[] = [];
   #newerUsage: Usage | undefined;
   #unixMs = 0;
@@ -147,9 +152,7 @@ export class Replica {
     this.#take(this.identity.key, (ring) => {
       const { claims } = ring.ownership;
       const changes = ring.reviewAuthors();
-      const lost = joined(
-        changes.removed.flatMap(({ value }) => (value.kind === "token" ? rangeOf(value.prefix) : [])),
-      );
+      const lost = joined(changes.removed.flatMap(({ value }) => (isTransfer(value) ? rangeOf(value.prefix) : [])));
       if (lost.length > 0)
         this.voided = [...claims.filter((claim) => overlapping(lost, claim).length > 0), ...this.voided];
       return changes;
@@ -266,6 +269,24 @@ export class Replica {
 
   get ownership(): Ownership | undefined {
     return this.ring?.ownership;
+  }
+
+  /** Returns the ranges that a confined host may use, or undefined if the host is not confined. */
+  usableBy(host: PeerKey): readonly Range[] | undefined {
+    return usableRanges(this.authority.termsOf(host), this.separateNetworks);
+  }
+
+  /** Returns the parts of `ranges` that the host may use. */
+  usableParts(host: PeerKey, ranges: readonly Range[]): readonly Range[] {
+    const usable = this.usableBy(host);
+    return usable ? ranges.flatMap((range) => within(usable, range)) : ranges;
+  }
+
+  /** Returns the addresses in `window` that the host's usage record lists. */
+  usedBy(host: PeerKey, window: Range): readonly Range[] {
+    const blocks = this.ring?.usageOf(host)?.blocks ?? [];
+    const near = blocks.filter(({ start }) => overlaps({ start, end: start + blockSize }, window));
+    return within(joined(near.flatMap(usedIn).map((start) => ({ start, end: start + 1 }))), window);
   }
 
   /** Returns the undisputed ranges that this host owns. */

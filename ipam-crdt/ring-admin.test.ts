@@ -180,7 +180,9 @@ test("a confined host gets addresses only in its subnet, even if it asks for mor
   // It is the only other owner, which a host that leaves would prefer.
   world.request(world.node(0), { kind: "leave" }, () => {});
   world.runFor(10_000);
-  expect([ownedBy(world, 1, 1), ownedBy(world, 2, 1)]).toEqual([256 - owned, owned]);
+  // The request for the whole range got half of what was left in its subnet.
+  expect([owned, ownedBy(world, 1, 1), ownedBy(world, 2, 1)]).toEqual([8, 244, 12]);
+  expect(world.node(2).ipam?.status().owned).toEqual([{ start: subnet.address + 4, end: subnet.address + 16 }]);
 });
 
 test("an ephemeral host gets a small block first, and larger ones when it needs them", () => {

@@ -134,6 +134,7 @@ export class RingAdmin {
     const ids = new Set([...dismissals.values(), ...kept.map(({ id }) => id)]);
     if (ids.size > sealedMax || this.#replica.write({ kind: "seal", ids }).length === 0)
       this.#sealsAt = now + confirmEveryMs;
+    else this.#replica.reviewAuthors();
   }
 
   #decide(now: Millis): void {

@@ -44,7 +44,8 @@ export function statusOf(parts: StatusParts): IpamStatus {
     addressOwners: replica.ring?.addressOwners,
     ownerOf: (address) => ownerOf(replica, address),
     parts: () => ringParts(replica),
-    usedAddresses: () => [...(replica.ring?.usages() ?? [])].flatMap(([, { blocks }]) => blocks.flatMap(usedIn)),
+    usedAddresses: (by = "all") => usedAddresses(replica, by),
+    separateNetworks: replica.separateNetworks,
     explainAddress: (address) => explainAddress(parts, address),
     explainPeer: (key) => explainPeer(parts, key),
     get allocations() {
@@ -67,6 +68,15 @@ export function statusOf(parts: StatusParts): IpamStatus {
     merges: replica.merges,
     epoch: replica.ring?.epoch ?? 0,
   };
+}
+
+function usedAddresses({ ring, ownership, authority }: Replica, by: "all" | "unconfined"): readonly Ipv4[] {
+  return [...(ring?.usages() ?? [])].flatMap(([host, { blocks }]) => {
+    if (authority.termsOf(host).networks === undefined) return blocks.flatMap(usedIn);
+    if (by === "unconfined") return [];
+    const claims = ownership?.claims.filter(({ owners }) => owners.includes(host)) ?? [];
+    return blocks.flatMap(usedIn).filter((address) => isWithinAny(claims, address));
+  });
 }
 
 function ownerOf(replica: Replica, address: Ipv4): PeerKey | undefined {

@@ -233,7 +233,10 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
     if (users === undefined || (users === this.#users && this.#rights !== undefined)) return;
     this.#ownershipPacing.took(now);
     this.#users = users;
-    this.#rights ??= rightsOf(this.#machines, users);
+    if (this.#rights === undefined) {
+      this.#rights = rightsOf(this.#machines, users);
+      this.#inner.push({ to: "ipam", input: { kind: "networks", separate: this.#rights.separate } });
+    }
     this.#inner.push({ to: "datapath", input: ownershipOf(this.#machines, users, this.#rights) });
   }
 

@@ -10,7 +10,7 @@ import { FloatingAddresses } from "./floating.ts";
 function admitOnConfinedHost(address: string): Promise<void> {
   const context = {
     ...new TestMesh().launch(home),
-    ipam: () => ({ range: parseCidr("10.32.0.0/12") }),
+    ipam: () => ({ range: parseCidr("10.32.0.0/12"), separateNetworks: [] }),
     confinement: () => [{ name: "robots", number: 1, subnet: parseCidr("10.36.0.0/20") as Cidr }],
     addressUsers: () => ({ floating: new Map([[parseIpv4(address), []]]) }),
     endpoints: { all: () => [] },

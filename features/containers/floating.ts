@@ -72,11 +72,15 @@ export class FloatingAddresses {
   async admit(container: Container, signal?: AbortSignal): Promise<void> {
     if (!container.allowed?.length) return;
     await this.#serialize(async () => {
-      const own = floatingIn(container, this.#deps.ipam());
+      const ipam = this.#deps.ipam();
+      const own = floatingIn(container, ipam);
       // Check here that each address is in this host's networks. A claim would check that too, but an address that
       // another host has reserved already is not claimed.
       for (const address of own) {
-        const outside = outsideNetworks({ networks: this.#deps.confinement() }, { address, prefixLength: 32 });
+        const outside = outsideNetworks({ networks: this.#deps.confinement() }, ipam.separateNetworks, {
+          address,
+          prefixLength: 32,
+        });
         if (outside !== undefined) throw apiError("NETWORK_REFUSED", outside.message);
       }
       if (new Set([...this.#wanted(), ...own]).size > floatingMax) {

@@ -16,6 +16,7 @@ import { getOrCreate } from "../../base/maps.ts";
 import { isPrintable, printable } from "../../base/printable.ts";
 import { containerIdPattern, isClosed } from "../../host/containers/attachment.ts";
 import { unicastMac } from "../../host/spoofing/allowed-address.ts";
+import { grantsNetwork } from "../../mesh/members/terms.ts";
 import { SharedValue, validItems } from "../shared-value.ts";
 import { isService, nameOf } from "./dns-name.ts";
 import {
@@ -199,7 +200,7 @@ export const recordPages = new SharedValue({
   name: "KEY/endpoints/NUMBER",
   schema: validItems<RecordEntry>(Entry, entriesOfPageMax),
   toJson: (page) => (page.length === 0 ? undefined : page),
-  isWithin: (page, networks) => page.every(({ network }) => networks.some(({ number }) => number === network)),
+  isWithin: (page, networks) => page.every(({ network }) => grantsNetwork(networks, network)),
 });
 
 /** Returns a printable form of a container's name, for lists and messages. Its DNS names do not depend on this form. */

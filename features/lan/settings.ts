@@ -5,6 +5,7 @@
 
 import * as v from "valibot";
 import { interfaceNamePattern } from "../../host/netlink/link.ts";
+import { grantsName } from "../../mesh/members/terms.ts";
 import { SharedValue, validItems } from "../shared-value.ts";
 
 export const lanPortsMax = 16;
@@ -20,5 +21,5 @@ export const lanPorts = new SharedValue({
   name: "KEY/lan-ports",
   schema: v.object({ ports: validItems(PortSetting, lanPortsMax) }),
   toJson: (value) => (value.ports.length === 0 ? undefined : value),
-  isWithin: ({ ports }, networks) => ports.every(({ network }) => networks.some(({ name }) => name === network)),
+  isWithin: ({ ports }, networks) => ports.every(({ network }) => grantsName(networks, network)),
 });

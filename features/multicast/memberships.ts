@@ -3,6 +3,7 @@
 import * as v from "valibot";
 import { wholeNumber } from "../../base/json/schema.ts";
 import type { NetworkGroups } from "../../datapath/process-messages.ts";
+import { grantsNetwork } from "../../mesh/members/terms.ts";
 import { SharedValue } from "../shared-value.ts";
 
 /**
@@ -37,5 +38,5 @@ export const memberships = new SharedValue({
   ),
   // Sorted, so that the same groups give the same bytes.
   toJson: (networks) => ({ networks: networks.toSorted((a, b) => a.network - b.network) }),
-  isWithin: (networks, granted) => networks.every(({ network }) => granted.some(({ number }) => number === network)),
+  isWithin: (networks, granted) => networks.every(({ network }) => grantsNetwork(granted, network)),
 });

@@ -22,7 +22,9 @@ export function addressReserveFeature(
   const separate = () => networks.separate().map(({ subnet }) => subnet);
   const readSubnets = (): readonly Cidr[] => {
     if (context.ipam().range === undefined) return [];
-    return context.confinement()?.map(({ subnet }) => subnet) ?? [context.settings().defaultSubnet, ...separate()];
+    const { defaultSubnet } = context.settings();
+    const granted = context.confinement()?.map(({ number, subnet }) => (number === 0 ? defaultSubnet : subnet));
+    return granted ?? [defaultSubnet, ...separate()];
   };
   const { owners, members } = context.revisions;
   const subnets = derived({ owners, members, networks: networks.revision }, readSubnets, isDeepStrictEqual);

@@ -5,7 +5,7 @@
 import * as v from "valibot";
 import { type Parsed, subnet } from "../../api/schema.ts";
 import { formatCidr } from "../../base/address.ts";
-import { isSameNetwork } from "../../mesh/members/terms.ts";
+import { grantsDeclaration } from "../../mesh/members/terms.ts";
 import { flag, SharedValue, validItems } from "../shared-value.ts";
 import { defaultNetworkName, isNetworkName, prefixLengthMax } from "./network.ts";
 
@@ -64,5 +64,5 @@ export const declarations = new SharedValue({
   // A confined host may declare only the networks that an admin granted it. It may share no removals, because a removal
   // can affect any network.
   isWithin: ({ networks, removed }, granted) =>
-    removed.length === 0 && networks.every((network) => granted.some((grant) => isSameNetwork(network, grant))),
+    removed.length === 0 && networks.every((network) => grantsDeclaration(granted, network)),
 });

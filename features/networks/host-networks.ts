@@ -24,7 +24,7 @@ import type { Rule } from "../../host/nftables/rules.ts";
 import { coalesced, oneAtATime } from "../../host/serialize.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import { confinementText } from "../../ipam-crdt/address-checks.ts";
-import { grantsNetwork, isSameNetwork, type Terms } from "../../mesh/members/terms.ts";
+import { grantsDeclaration, grantsName, grantsNetwork, type Terms } from "../../mesh/members/terms.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import { declarations, declarationsMax, type HostDeclarations, removalsMax } from "./declaration.ts";
 import { MeshNetworks } from "./mesh-networks.ts";
@@ -362,7 +362,7 @@ export class Networks implements Feature {
     // Declare only granted networks. Other hosts would refuse the whole value if it named a network that this host used
     // before it was confined.
     return {
-      networks: revised.networks.filter((network) => granted.some((grant) => isSameNetwork(network, grant))),
+      networks: revised.networks.filter((network) => grantsDeclaration(granted, network)),
       removed: [],
     };
   }
@@ -391,7 +391,7 @@ export class Networks implements Feature {
   /** The display names of the members and open invitations that are confined to a network. */
   #confinedTo(name: string): readonly string[] {
     const { hosts, invitations } = this.#deps.members();
-    const isGranted = ({ terms }: { readonly terms: Terms }) => terms.networks?.some((grant) => grant.name === name);
+    const isGranted = ({ terms }: { readonly terms: Terms }) => grantsName(terms.networks ?? [], name);
     return [
       ...hosts.filter((host) => host.state === "member" && isGranted(host)).map((host) => hostLabel(host)),
       ...invitations.filter(isGranted).map(({ invitation }) => `invitation ${invitation.slice(0, 12)}`),
@@ -415,7 +415,7 @@ export class Networks implements Feature {
   /** @throws NETWORK_REFUSED */
   #assertMayUse(name: string): void {
     const granted = this.#deps.confinement();
-    if (granted === undefined || granted.some((grant) => grant.name === name)) return;
+    if (granted === undefined || grantsName(granted, name)) return;
     throw apiError("NETWORK_REFUSED", `cannot use network ${name}: ${confinementText(granted)}`, { network: name });
   }
 

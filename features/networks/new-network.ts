@@ -28,7 +28,11 @@ export function newNetwork(name: string, asked: Cidr | undefined, mesh: MeshNetw
   const range = ipam.range as Cidr;
   if (asked !== undefined) checkSubnet(name, asked, mesh, ipam);
   const taken = mesh.all.map((network) => rangeOf(network.subnet));
-  const subnet = asked ?? chooseSubnet(name, range, taken, unwantedRanges(range, ipam));
+  const unwanted = unwantedRanges(range, ipam);
+  // A confined host can make every subnet look unwanted. The choice must then still avoid the other hosts' containers.
+  const occupied = joined(ipam.usedAddresses("unconfined").map((start) => ({ start, end: start + 1 })));
+  const subnet =
+    asked ?? chooseSubnet(name, range, [...taken, ...occupied], unwanted) ?? chooseSubnet(name, range, taken, unwanted);
   if (subnet !== undefined) return { name, number, subnet };
   throw refused(name, `${formatCidr(range)} has no room for a subnet. Remove a network, or use a smaller --subnet`);
 }

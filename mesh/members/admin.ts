@@ -318,6 +318,12 @@ export class Admin {
     return done;
   }
 
+  /** Ends those of the invitations that this admin has issued. */
+  withdrawOwn(invitations: readonly OpenInvitation[]): void {
+    const own = new Set(invitations.flatMap(({ issuer, key }) => (issuer === this.#self ? key : [])));
+    if (own.size > 0) this.#sign([this.#invitationsWith((open) => open.filter(({ key }) => !own.has(key)))]);
+  }
+
   #admitNode({ peer, name, cluster }: Extract<AdminRequest, { readonly kind: "admit-node" }>): MembersReply {
     if (peer !== this.#self && !mayBecomeNode(this.#membership, peer, cluster))
       return nodeKeyRefusal(this.#membership, { peer, name }, cluster) ?? done;
@@ -440,7 +446,10 @@ export class Admin {
     const stranger = dismiss.find((peer) => !this.#membership.wasAdmin(peer));
     if (stranger)
       return refused("NOT_AN_ADMIN", `cannot dismiss ${this.#membership.nameOf(stranger)}: it is not an admin`);
+    const wasDismissed = this.#membership.dismissals().has(this.#self);
     this.#context.write(recoveryKey, [this.#ownAppointment()]);
+    // The dismissal deleted this host's list of invitations, so any older list could now be replayed in its place.
+    if (wasDismissed) this.#sign([this.#invitationsWith(() => [])]);
     const dismissed = new Set(dismiss.filter((peer) => this.#membership.isAdmin(peer)));
     if (dismissed.size === 0) return done;
     const succession = { self: this.#self, dismissed, present, seconds };

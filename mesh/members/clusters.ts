@@ -57,7 +57,7 @@ export function adminForCluster(
 /**
  * Whether the key may be admitted as a node of `cluster`. A cluster can ask for any key and can eject its nodes, so
  * it could otherwise eject any host. Only keys without a known admission qualify, and the cluster's own former nodes
- * that lost their admission when an admin was dismissed.
+ * that have left.
  */
 export function mayBecomeNode(membership: Membership, peer: PeerKey, cluster: string): boolean {
   if (membership.standingOf(peer).state !== "unknown") return false;

@@ -28,11 +28,12 @@ import {
   signRecord,
   versionMax,
 } from "../../gossip/signed-record.ts";
-import { Membership } from "./membership.ts";
+import { type MemberRecord, Membership } from "./membership.ts";
 import {
   adminKeyOf,
   decodeStatement,
   encodeStatement,
+  isDismissal,
   keyOf,
   membersKind,
   membersKindName,
@@ -189,10 +190,21 @@ export class MemberRecords {
   }
 
   #merge(payload: Uint8Array): RecordChanges<Statement> {
-    const changes = this.records.merge(payload);
+    const changes = this.#dropDismissed(this.records.merge(payload));
     this.membership.update(changes.added, changes.removed);
     for (const record of changes.added) this.#noteVersion(record);
     return changes;
+  }
+
+  /** Deletes the statements of admins that `merged` dismisses. Returns the net changes, to be stored in one write. */
+  #dropDismissed(merged: RecordChanges<Statement>): RecordChanges<Statement> {
+    if (!merged.added.some(({ value }) => isDismissal(value))) return merged;
+    const net = new Changes<MemberRecord>(membersKindName);
+    for (const { added, removed } of [merged, this.records.reviewAuthors()]) {
+      for (const record of removed) net.remove(record);
+      for (const record of added) net.add(record);
+    }
+    return { ...merged, ...net.finished(), refused: merged.refused };
   }
 
   #isDelayed(now: Millis, bytes: Uint8Array): boolean {

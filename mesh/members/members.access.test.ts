@@ -80,6 +80,7 @@ const states = {
   new: () => [],
   member: (terms: Terms) => [["second", about({ terms })]],
   ejected: (terms: Terms) => [["second", about({ terms, ejected: true })]],
+  left: (terms: Terms) => [["second", about({ terms, left: true })]],
   orphan: (terms: Terms) => [["former", about({ terms })]],
   "ejected by a former admin, and never admitted": () => [["former", about({ ejected: true, termsUnknown: true })]],
   admin: (terms: Terms) => [
@@ -149,6 +150,7 @@ function isStored(facts: typeof record): boolean {
 testVariants("an admin's admission is stored", isStored, record, true, [
   ["signer", "other", false],
   ["signer", "host", false],
+  ["signer", "former", false],
   ["statement", "ejection", true],
   ["statement", "departure", true],
   ["statement", "invitation", true],
@@ -226,7 +228,7 @@ testVariants(
     ["mesh", "other", "admission-pending"],
     ["state", "member", undefined],
     ["state", "ejected", "ejected"],
-    ["state", "orphan", "admission-pending"],
+    ["state", "orphan", undefined],
     ["behind", [record], undefined],
   ],
 );
@@ -333,8 +335,6 @@ test("a host that lost its admission joins under the name that it asks for", () 
 const node = { ...request, cluster: "shop", nodeOf: "shop" };
 const orphanedNode = { ...node, state: "orphan" } as const;
 const notItsOwn = [
-  ["nodeOf", "bank", false],
-  ["nodeOf", undefined, false],
   ["state", "member", false],
   ["state", "ejected", false],
   ["state", "new", true],
@@ -348,7 +348,7 @@ test.each([
   ["bank", undefined, "admission-pending"],
 ])("a former node of %s is told to wait only if a token for the cluster %s can admit it", (nodeOf, tokenFor, code) => {
   const open = invitationOf(1, tokenFor === undefined ? {} : { terms: inCluster(tokenFor) });
-  const { mesh } = meshWith(["self", listing([open])], ...states.orphan(inCluster(nodeOf)));
+  const { mesh } = meshWith(["self", listing([open])], ...states.left(inCluster(nodeOf)));
   const signature = signInvitation(crypto, { recoveryKey: recoveryKey.key, secret: secretOf(1) }, peer);
   const credentials = encodeCredentials({
     records: new Uint8Array(0),
@@ -360,17 +360,27 @@ test.each([
 testVariants("a cluster's token admits its node that lost its admission", grants(false), orphanedNode, true, notItsOwn);
 
 testVariants(
-  "an admin admits a node that lost its admission",
+  "an admin admits a node that has left",
   ({ state, nodeOf, isFull }: typeof request) => {
     const { admin, written, fill } = meshWith(...states[state](inCluster(nodeOf)));
     if (isFull) fill();
     admin().answer({ kind: "admit-node", peer, name: "host", cluster: "shop" });
     return written.length > 0;
   },
-  orphanedNode,
+  { ...node, state: "left" },
   true,
-  notItsOwn,
+  [...notItsOwn, ["state", "orphan", true], ["nodeOf", "bank", false], ["nodeOf", undefined, false]],
 );
+
+test("a cluster is told why it cannot admit a key that was in the mesh outside it", () => {
+  const reply = meshWith(...states.left(noTerms))
+    .admin()
+    .answer({ kind: "admit-node", peer, name: "host", cluster: "shop" });
+  expect(reply).toMatchObject({
+    code: "NODE_KEY_REFUSED",
+    message: expect.stringContaining("outside the cluster shop"),
+  });
+});
 
 const nodeEjection = { ...node, state: "member", signedEjects: true } as const;
 
@@ -756,8 +766,7 @@ testVariants(
   },
   { signer: "other" },
   [true, undefined],
-  // Without a present admin's statement the host returns with the strictest terms.
-  [["signer", "former", [true, [robots]]]],
+  [["signer", "former", [false, undefined]]],
 );
 
 test.each([
@@ -792,7 +801,7 @@ testVariants(
     ["ejection", undefined as never, "ADMISSION_UNKNOWN"],
     ["ejection", ["self", about({ ejected: true })], "all networks"],
     ["other", ["second", about({ terms: confinedTo(robots) })], [robots]],
-    ["other", ["former", about({ terms: confinedTo(robots) })], [robots]],
+    ["other", ["former", about({ terms: confinedTo(robots) })], "ADMISSION_UNKNOWN"],
     ["other", ["second", about({ terms: confinedTo(robots) }, "other")], "ADMISSION_UNKNOWN"],
     ["other", ["recoveryKey", appointing("host", true)], "all networks"],
     ["hasPassword", true, "all networks"],
@@ -800,14 +809,13 @@ testVariants(
   ],
 );
 
-test.each([true, false])("a successor and a new recovery key repeat that terms are unknown: %s", (termsUnknown) => {
+test.each([true, false])("a successor repeats that terms are unknown: %s", (termsUnknown) => {
   const statement = about({ ejected: true, termsUnknown });
   const succession = { self: keys.self.key, dismissed: new Set([keys.second.key]), present: new Set([peer]), seconds };
-  const repeated = [
-    ...successionOf(meshWith(["second", statement]).membership, succession),
-    ...formerMembersOf(meshWith(["former", statement]).membership, seconds),
-  ].filter((written) => written.peer === peer);
-  expect(repeated.map((written) => written.termsUnknown)).toEqual([termsUnknown, termsUnknown]);
+  const repeated = successionOf(meshWith(["second", statement]).membership, succession).filter(
+    (written) => written.peer === peer,
+  );
+  expect(repeated.map((written) => written.termsUnknown)).toEqual([termsUnknown]);
 });
 
 testVariants(
@@ -905,13 +913,13 @@ test.each([
   expect(repeated).toMatchObject({ left: true, releaseSeconds: after });
 });
 
-test.each([
-  ["orphan", [peer]],
-  ["member", []],
-] as const)("a new recovery key ejects a host in the state %s: %j", (state, ejected) => {
-  const statements = formerMembersOf(meshWith(...states[state](noTerms)).membership, seconds);
-  expect(statements.map((one) => one.peer).filter((key) => key !== keys.former.key)).toEqual(ejected);
-});
+test.each(["orphan", "member"] as const)(
+  "a new recovery key ejects a former admin that is no member, but no %s",
+  (state) => {
+    const statements = formerMembersOf(meshWith(...states[state](noTerms)).membership, seconds);
+    expect(statements).toMatchObject([{ peer: keys.former.key, ejected: true }]);
+  },
+);
 
 /** One host of each kind that a successor may have to leave out, from the most important to the least. */
 const fates = {

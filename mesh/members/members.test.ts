@@ -6,7 +6,17 @@ import { decodeAdmissionRequest, encodeAdmissionRequest } from "./credentials.ts
 import type { MembersRequest } from "./members-types.ts";
 import { passwordKeyOf } from "./password.ts";
 import { noTerms } from "./terms.ts";
-import { ejection, Host, invite, inviteOn, joined, recoveryKey, unixMs, withTwoAdmins } from "./testing/host.ts";
+import {
+  ejection,
+  Host,
+  invite,
+  inviteOn,
+  joined,
+  recoveryKey,
+  settle,
+  unixMs,
+  withTwoAdmins,
+} from "./testing/host.ts";
 
 test("a host with a token is admitted by the admin that it dials, and keeps its membership over a restart", () => {
   const admin = new Host(1, { found: recoveryKey });
@@ -338,9 +348,38 @@ test("a token stays cancelled when a host that has not heard of this dismisses t
   const [issuer, second, successor] = withTwoAdmins();
   const { invitation } = issuer.members.status().invitations[0]!;
   expect(second.request({ kind: "cancel-invitation", invitation })).toBe("done");
+  issuer.exchange(second);
   successor.request({ kind: "recover", recoveryKey, dismiss: [second.key] });
-  successor.exchange(second);
+  settle([issuer, successor]);
   expect(successor.members.status().invitations).toEqual([]);
+});
+
+test("a dismissed admin cancels no token and invents no host, and its records leave every disk", () => {
+  const [successor, stolen, member] = withTwoAdmins();
+  const { invitation } = successor.members.status().invitations[0]!;
+  const ghost = new Host(4);
+  successor.request({ kind: "recover", recoveryKey, dismiss: [stolen.key] });
+  stolen.request({ kind: "cancel-invitation", invitation });
+  stolen.request({ kind: "admit", peer: ghost.key, name: "ghost", isNewKey: true });
+  member.exchange(stolen);
+  expect(member.members.isMember(ghost.key)).toBe(true);
+  settle([successor, member]);
+  for (const host of [successor, member]) {
+    host.exchange(stolen);
+    const members = host.launch();
+    expect([members.wasMember(ghost.key), members.status().invitations.length]).toEqual([false, 1]);
+    expect([...members.records!.records()].filter(({ author }) => author === stolen.key)).toEqual([]);
+  }
+});
+
+test("the tokens of a dismissed admin stay invalid when it becomes an admin again", () => {
+  const [first, second, stale] = withTwoAdmins();
+  second.request({ kind: "recover", recoveryKey, dismiss: [first.key] });
+  settle([first, second]);
+  first.launch({}, unixMs + 1_000);
+  first.request({ kind: "recover", recoveryKey, dismiss: [] });
+  settle([first, stale]);
+  expect([first.members.isAdmin(first.key), first.members.status().invitations]).toEqual([true, []]);
 });
 
 const robots = { name: "robots", number: 7, subnet: { address: 0x0a280000, prefixLength: 20 } };
@@ -473,24 +512,17 @@ test("a node that is an admin keeps its cluster, also under a new recovery key, 
   expect([admin, laptop].map(({ key }) => admin.members.clusterOf(key))).toEqual(["kubernetes", undefined]);
 });
 
-test("a node that lost its admission with a dismissal is admitted again, and another such host is not", () => {
+test("a node that lost its admission with a dismissal is admitted again like a new one", () => {
   const first = new Host(1, { found: recoveryKey });
   const second = joined(2, invite(first), first);
-  const [node, laptop] = [new Host(3), new Host(4)];
-  first.request({ kind: "admit", peer: laptop.key, name: laptop.name, isNewKey: true });
-  first.request({ kind: "admit-node", peer: node.key, name: node.name, cluster: "kubernetes" });
+  const node = new Host(3);
+  const admission = { kind: "admit-node", peer: node.key, name: node.name, cluster: "kubernetes" } as const;
+  first.request(admission);
   second.request({ kind: "recover", recoveryKey, dismiss: [first.key] });
   second.exchange(first);
-  expect([node, laptop].map(({ key }) => second.members.wasMember(key) && !second.members.isMember(key))).toEqual([
-    true,
-    true,
-  ]);
-  const replies = [node, node, laptop].map(({ key: peer, name }) =>
-    second.request({ kind: "admit-node", peer, name, cluster: "kubernetes" }),
-  );
-  expect(replies).toEqual(["done", "done", "NODE_KEY_REFUSED"]);
-  expect(second.lastRefusal).toContain("was in the mesh outside the cluster kubernetes");
-  expect([second.members.clusterOf(node.key), second.members.isMember(laptop.key)]).toEqual(["kubernetes", false]);
+  expect(second.members.wasMember(node.key)).toBe(false);
+  expect([second.request(admission), second.request(admission)]).toEqual(["done", "done"]);
+  expect(second.members.clusterOf(node.key)).toBe("kubernetes");
 });
 
 test("an ephemeral host is ejected after it has been gone for its time, and another one takes its place", () => {
@@ -541,13 +573,17 @@ test("a confined host stays confined through an undone ejection, another token, 
   expect(usable(third)).toEqual([7]);
 });
 
-test("a confined host that lost its admission with a dismissal is admitted again on its terms", () => {
+test("a confined host that lost its admission with a dismissal needs a new token", () => {
   const [first, second] = withTwoAdmins();
   const robot = joined(4, inviteOn(first, 1, { networks: [robots] }), first);
   second.request({ kind: "recover", recoveryKey, dismiss: [first.key] });
   second.exchange(first);
   expect(second.members.isMember(robot.key)).toBe(false);
-  second.request({ kind: "admit", peer: robot.key, name: "h4" });
+  expect(second.request({ kind: "admit", peer: robot.key, name: "h4" })).toBe("ADMISSION_UNKNOWN");
+  robot.exchange(second);
+  robot.wait();
+  robot.launch({ join: inviteOn(second, 1, { networks: [robots] }, 21) });
+  robot.meet(second);
   expect([0, 7].map((number) => second.members.mayUseNetwork(robot.key, number))).toEqual([false, true]);
 });
 

@@ -265,7 +265,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     if (input.kind === "peers") this.#present = input.present;
     const isOther = (admin: PeerKey) => admin !== this.#self;
     this.#admissionPause.update(now, this.admins().filter(isOther).length, this.#reachableAdmins().filter(isOther));
-    if (this.#mesh && this.#mesh.wakeAt() <= now) this.#noticed(this.#mesh.wake(now));
+    if (this.#mesh && this.#mesh.wakeAt() <= now) this.#applyDismissals(this.#mesh);
     if (this.#next && this.#next.decidesAt <= now) this.#decideAbout(this.#next);
     switch (input.kind) {
       case "wake":
@@ -478,6 +478,14 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     this.#persist([this.#limit.set(raised)]);
     this.#outputs.push({ kind: "members-changed" });
     return done;
+  }
+
+  /** Lets the due dismissals take effect. A token that this admin knew as cancelled must not become valid by that. */
+  #applyDismissals(mesh: MemberRecords): void {
+    const wereOpen = new Set(mesh.membership.invitations().map(({ key }) => key));
+    this.#noticed(mesh.wake(this.#now));
+    const revived = mesh.membership.invitations().filter(({ key }) => !wereOpen.has(key));
+    if (this.isAdmin(this.#self)) this.#adminOf(mesh).withdrawOwn(revived);
   }
 
   #merge(payload: Uint8Array): void {

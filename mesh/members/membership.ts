@@ -3,7 +3,7 @@
  * The result depends on no clock, no vote and no order of arrival.
  *
  * A host is a member if it is an admin, or if an admin or the recovery key admitted it and no admin ejects it. The
- * recovery key alone appoints and dismisses admins. Statements of a dismissed admin are ignored. An ephemeral host that
+ * recovery key alone appoints and dismisses admins. Statements of a dismissed admin are deleted. An ephemeral host that
  * has left is unknown again.
  */
 
@@ -109,7 +109,7 @@ export class Membership {
     return state === "admin" || state === "member";
   }
 
-  /** Whether any record about the host exists. Once true, it stays true. */
+  /** Whether any record about the host exists. A dismissal deletes those that the successor did not adopt. */
   wasMember(peer: PeerKey): boolean {
     return this.wasAdmin(peer) || this.#statements.has(peer);
   }
@@ -175,19 +175,14 @@ export class Membership {
       .toSorted((a, b) => b.value.sequence - a.value.sequence || a.version - b.version)[0]?.author;
   }
 
-  /**
-   * Returns the invitation and terms that the next statement about a host must repeat. If no current admin has signed
-   * any terms, those of dismissed admins count: a host that lost its admission must not return with more rights.
-   */
+  /** Returns the invitation and terms that the next statement about a host must repeat. */
   originOf(peer: PeerKey): Pick<HostStatement, "invitation" | "terms" | "revision" | "sequence"> {
-    const all = this.#statementsWithTerms(peer);
-    const current = this.statementsAbout(peer).flatMap(({ statement }) => (all.includes(statement) ? statement : []));
-    const statements = (current.length > 0 ? current : all).map(({ value }) => value);
+    const statements = this.#statementsWithTerms(peer).map(({ value }) => value);
     return {
       invitation: statements.toSorted((a, b) => b.sequence - a.sequence).find(({ invitation }) => invitation)
         ?.invitation,
       sequence: this.sequenceOf(peer),
-      terms: current.length > 0 ? newestTerms(statements) : strictestOf(statements.map(({ terms }) => terms)),
+      terms: newestTerms(statements),
       revision: revisionOf(statements),
     };
   }
@@ -200,9 +195,11 @@ export class Membership {
     return this.wasAdmin(peer) || this.#statementsWithTerms(peer).length > 0;
   }
 
-  /** Returns the statements about the host that carry its terms, including those of dismissed admins. */
+  /** Returns the statements about the host that carry its terms, sorted by author. */
   #statementsWithTerms(peer: PeerKey): readonly HostRecord[] {
-    return (this.#statements.get(peer) ?? []).filter(({ value }) => !value.termsUnknown);
+    return (this.#statements.get(peer) ?? [])
+      .filter(({ value }) => !value.termsUnknown)
+      .toSorted((a, b) => (a.author < b.author ? -1 : 1));
   }
 
   /** Returns the host's signed name, or an empty string if it is unknown. */
@@ -210,18 +207,13 @@ export class Membership {
     return this.namingOf(peer).name;
   }
 
-  /**
-   * Returns the host's newest name, which the next statement about the host must repeat. A name that only dismissed
-   * admins signed counts only if there is no other name.
-   */
+  /** Returns the host's newest name, which the next statement about the host must repeat. */
   namingOf(peer: PeerKey): Pick<HostStatement, "name" | "renames"> {
     const appointment = this.#appointments.get(peer);
     const records = [...(this.#statements.get(peer) ?? []), ...(appointment ? [appointment] : [])];
-    const counts = ({ author }: MemberRecord) => (this.isAdmin(author) || !this.wasAdmin(author) ? 1 : 0);
     const renamesIn = ({ value }: MemberRecord) => (value.kind === "host" ? value.renames : 0);
     const [newest] = records.toSorted(
-      (a, b) =>
-        counts(b) - counts(a) || renamesIn(b) - renamesIn(a) || b.version - a.version || (a.author < b.author ? -1 : 1),
+      (a, b) => renamesIn(b) - renamesIn(a) || b.version - a.version || (a.author < b.author ? -1 : 1),
     );
     return { name: newest?.value.name ?? "", renames: newest ? renamesIn(newest) : 0 };
   }
@@ -264,13 +256,6 @@ export class Membership {
     return this.#dismissals;
   }
 
-  /** The dismissals of the host, and of all admins that signed a statement about it. */
-  dismissalsFor(peer: PeerKey): readonly AdminRecord[] {
-    return this.appointments().filter(
-      ({ value }) => value.dismissed && (value.peer === peer || this.#statementOf(value, peer)),
-    );
-  }
-
   /**
    * Returns the record of the host's ejection or departure; of several, the one with the shortest quarantine of its
    * addresses. Undefined if the host is not ejected and has not left.
@@ -296,9 +281,7 @@ export class Membership {
 
   #findInvitations(): readonly OpenInvitation[] {
     const issuers = this.admins().map(({ value }) => value.peer);
-    // Cancellations that dismissed admins signed still count. Otherwise a leaked token would become valid again if the
-    // admin's successor had missed its cancellation.
-    const cancelled = new Set(this.#cancelledBy(this.#invitations.keys()).map(({ key }) => key));
+    const cancelled = new Set(this.#cancelledBy(issuers).map(({ key }) => key));
     return issuers.flatMap((issuer) =>
       (this.invitationsOf(issuer)?.open ?? [])
         // An admin with a restored disk may list a single-use invitation as open although it was used.

@@ -56,17 +56,17 @@ export function expiryText(
  */
 export function refusalProof({ membership }: MemberRecords, peer: PeerKey, credentials: Uint8Array): Uint8Array {
   const signers = new Set(decodeRecords(decodeCredentials(credentials).records)?.map(authorOf));
-  const ofSigners = membership.appointments().filter(({ value }) => value.dismissed && signers.has(value.peer));
-  const records = membership.isMember(peer)
-    ? []
-    : [...new Set([...membership.standingOf(peer).proof, ...membership.dismissalsFor(peer), ...ofSigners])];
+  const dismissals = membership
+    .appointments()
+    .filter(({ value }) => value.dismissed && (value.peer === peer || signers.has(value.peer)));
+  const records = membership.isMember(peer) ? [] : [...new Set([...membership.standingOf(peer).proof, ...dismissals])];
   if (records.length === 0) return new Uint8Array(0);
   return encodeCredentials({ records: encodeRecords(records), invitation: undefined });
 }
 
 /**
- * Removes the records of dismissed admins from the records in a peer's credentials. A thief of a dismissed admin's key
- * can sign any number of records, and each would make all members write to their disks.
+ * Removes the records of dismissed admins from the records in a peer's credentials. They are never stored, so the peer
+ * must not wait for them to be merged.
  */
 export function withoutDismissed({ membership }: MemberRecords, records: Uint8Array): Uint8Array {
   const isDismissed = (author: PeerKey) => membership.wasAdmin(author) && !membership.isAdmin(author);

@@ -67,8 +67,9 @@ export function membersKind(recoveryKey: PeerKey): RecordKind<Statement> {
       if (!maySign(author === recoveryKey, statement.value)) return failed("author");
       return ok({ key: keyOf(author, statement.value), value: statement.value });
     },
-    // An author that was ever appointed may write. Statements of a dismissed admin are stored but ignored.
-    mayWrite: ({ author }, set) => author === recoveryKey || set.at(adminKeyOf(author)).length > 0,
+    // A dismissed admin keeps its key and chooses its own dates, so none of its statements are stored.
+    mayWrite: ({ author }, set) =>
+      author === recoveryKey || set.at(adminKeyOf(author)).some(({ value }) => !isDismissal(value)),
     rivalsMax: 1,
     limit: ({ author, value }) =>
       value.kind === "admin" ? adminsLimit : { group: author, records: statementsMax, bytes: authorBytesMax },
@@ -82,6 +83,10 @@ export function membersKind(recoveryKey: PeerKey): RecordKind<Statement> {
 function maySign(isRecoveryKey: boolean, statement: Statement): boolean {
   if (!isRecoveryKey) return statement.kind !== "admin";
   return statement.kind === "admin" || (statement.kind === "host" && !statement.ejected && !statement.left);
+}
+
+export function isDismissal(statement: Statement): boolean {
+  return statement.kind === "admin" && statement.dismissed;
 }
 
 export function appointmentOf(peer: PeerKey, name: string, dismissed: boolean, at: number): AdminStatement {

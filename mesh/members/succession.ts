@@ -52,7 +52,7 @@ export function successionOf(
 }
 
 /**
- * Returns ejections for the hosts that lost their admission when an admin was dismissed. They must be signed under a
+ * Returns ejections for the dismissed admins that no current admin has admitted. They must be signed under a
  * new recovery key, or these hosts' address records would become invalid: hosts accept address records only from keys
  * about which an admin has signed a statement.
  */
@@ -61,10 +61,8 @@ export function formerMembersOf(membership: Membership, seconds: number): readon
     .filter((peer) => membership.standingOf(peer).proof.length === 0)
     .map((peer) => ({
       ...admissionOf({ peer, name: membership.nameOf(peer) }, seconds),
-      ...membership.originOf(peer),
       ejected: true,
       releaseSeconds,
-      termsUnknown: !membership.knowsTermsOf(peer),
     }));
 }
 

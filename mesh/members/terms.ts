@@ -101,6 +101,19 @@ export function grantsNetwork(networks: Terms["networks"], network: number): boo
   return networks?.some(({ number }) => number === network) ?? true;
 }
 
+/** Whether a confined host's `networks` include this name. Its number is not enough, because names can share one. */
+export function grantsName(networks: readonly GrantedNetwork[], name: string): boolean {
+  return networks.some((granted) => granted.name === name);
+}
+
+/** Whether a confined host may declare the network: its name and its subnet must be those of a grant. */
+export function grantsDeclaration(
+  networks: readonly GrantedNetwork[],
+  network: Omit<GrantedNetwork, "number">,
+): boolean {
+  return networks.some((granted) => isSameNetwork(network, granted));
+}
+
 export function grantsDefaultNetwork(networks: Terms["networks"]): boolean {
   return grantsNetwork(networks, 0);
 }

@@ -61,7 +61,7 @@ export const areas: Readonly<Record<string, Area>> = {
         "keyOf",
         "adminKeyOf",
       ],
-      "mesh/members/membership.ts": { except: ["namingOf", "freeNameFor", "presentAdmins", "dismissalsFor"] },
+      "mesh/members/membership.ts": { except: ["namingOf", "freeNameFor", "presentAdmins"] },
       "mesh/members/member-records.ts": ["admitsDirectly", "#isDelayed"],
       "mesh/members/terms.ts": ["enforceable", "stricter", "isSameNetwork", "grantsNetwork", "termsOut"],
       "mesh/members/admin.ts": [
@@ -128,6 +128,7 @@ export const areas: Readonly<Record<string, Area>> = {
     code: {
       "ipam-crdt/record.ts": ["mayWrite", "needsAdmin", "isSealed", "isTransfer", "keyOf", "read"],
       "ipam-crdt/address-owners.ts": all,
+      "ipam-crdt/address-rights.ts": ["usableRanges"],
       "ipam-crdt/address-users.ts": all,
     },
     tests: ["ipam-crdt/ring.access.test.ts", "ipam-crdt/address-users.property.test.ts"],

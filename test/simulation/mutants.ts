@@ -341,8 +341,8 @@ export const mutants: readonly Mutant[] = [
     story: "confined hosts",
     violation: "confined to other addresses",
     file: "ipam-crdt/messages.ts",
-    find: " || !mayOwn(terms, wanted)",
-    replace: "",
+    find: "replica.usableParts(from, [wanted])",
+    replace: "[wanted]",
   },
   {
     name: "datapaths accept the earlier addresses of a confined host",
