@@ -20,6 +20,14 @@ export function hostIdOfKeyHash(keyHash: Uint8Array): HostId {
   return toHex(bytes).replace(/..(?!$)/g, "$&:") as HostId;
 }
 
+/**
+ * Returns the number that names a host in datagrams: the last four bytes of its id, or 1 in place of 0. Hosts with
+ * different short ids therefore have different ids and MAC addresses too.
+ */
+export function shortIdOf(id: HostId): number {
+  return Number.parseInt(id.replaceAll(":", "").slice(-8), 16) || 1;
+}
+
 export function peerKeyOf(publicKey: Uint8Array): PeerKey {
   return toHex(publicKey) as PeerKey;
 }

@@ -12,8 +12,8 @@ export const refusalMeanings = {
   "no-common-version": "the two hosts have no common protocol version: upgrade the older one",
   /** The connection leads back to this very host. */
   self: "the address leads back to this host",
-  /** Another peer of the mesh with another key has the same id. */
-  "duplicate-id": "another host in the mesh has the same id: give one of them a new identity",
+  /** Another peer of the mesh with another key has the same short id, the last four bytes of its id. */
+  "duplicate-id": `another host has the same short id. On the refused host, run ${newIdentityRemedy}`,
   /** Two running hosts have proved that they own the same identity key. */
   "cloned-identity": `two running hosts have the same identity. On the copy, run ${newIdentityRemedy}`,
   /** The two sides belong to meshes that were created independently. */

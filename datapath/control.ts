@@ -256,8 +256,6 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
 
   #peerSeen(peer: OverlayPeer): ControlPeer {
     const known = getOrCreate(this.#peers, peer.key, () => new ControlPeer(this.#deps, this.#options, peer, this.#now));
-    // The datapath process identifies a session's peer by short id, so sessions must end when the short id changes.
-    if (known.peer.shortId !== peer.shortId) this.#sessions.clear(known);
     known.peer = peer;
     return known;
   }

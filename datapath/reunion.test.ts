@@ -135,14 +135,14 @@ it("replayed probes cause no meeting, no check of a signature, and no more bytes
   replayFrom({ host: b.address, port: 6783 });
 });
 
-it("a member that answers from ever new ports moves its meeting once a second", () => {
+it("a member that answers from ever new ports moves its meeting once a second, and only under its own short id", () => {
   const { mesh, a, b, boot } = parted();
   mesh.hosts.forEach(boot);
   mesh.run(4_000);
   const pairKey = fromHex(JSON.parse(String.fromCharCode(...[...a.disk.values()][0]!)).pairKey)!;
   const [toA, toB] = [a, b].map(({ identity }) => probeKeyOf(standInCrypto, pairKey, identity.key));
-  const send = (port: number, kind: "request" | "answer", echo: Uint8Array) => {
-    const probe = { kind, shortId: b.shortId, cookie: new Uint8Array(8), echo, content: new Uint8Array() };
+  const send = (port: number, kind: "request" | "answer", echo: Uint8Array, shortId = b.shortId) => {
+    const probe = { kind, shortId, cookie: new Uint8Array(8), echo, content: new Uint8Array() };
     const datagram = toHex(encodeProbe(standInCrypto, toA!, probe));
     mesh.step(a, { kind: "process", message: { kind: "probe", endpoint: { ...elsewhere, port }, datagram } });
   };
@@ -153,6 +153,9 @@ it("a member that answers from ever new ports moves its meeting once a second", 
     mesh.run(100);
   }
   expect(a.events.filter((name) => name === "peer-found")).toHaveLength(3);
+  mesh.probes.length = 0;
+  send(31, "request", new Uint8Array(8), b.shortId + 1);
+  expect(mesh.probes).toEqual([]);
 });
 
 it("the mesh hears where a member is that has moved without a pause", () => {

@@ -14,7 +14,7 @@
  */
 import { type Endpoint, formatEndpoint } from "../base/address.ts";
 import { bytesEqual, concatBytes, fromHex, toHex, utf8Encode } from "../base/bytes.ts";
-import { keyBytes, type PeerKey } from "../base/host-id.ts";
+import { keyBytes, type PeerKey, shortIdOf } from "../base/host-id.ts";
 import { isIp } from "../base/ip.ts";
 import { areSameItems } from "../base/lists.ts";
 import type { Millis } from "../base/time.ts";
@@ -136,6 +136,7 @@ export class Reunion {
     for (const contact of this.#contacts.all.values()) {
       const probe = decodeProbe(this.#deps.crypto, contact.receiving, bytes);
       if (!probe || !this.#deps.isMember(contact.peer)) continue;
+      if (probe.shortId !== shortIdOf(hostIdOf(this.#deps.crypto, keyBytes(contact.peer)))) continue;
       if (probe.kind !== "request") return this.#meet(now, contact.peer, { endpoint, local }, probe);
       this.#send(now, contact, { endpoint, local }, { kind: "answer", echo: probe.cookie, content: none });
     }

@@ -1,5 +1,5 @@
 /**
- * Indexes the stored topology records by peer key, and by the short ids that packed links use for peers. A link to a
+ * Indexes the stored topology records by peer key, and by the key prefixes that packed links use for peers. A link to a
  * peer without a record is unresolved: it counts only once that peer's record arrives and lists the link's owner too.
  * Since an unresolved link is never used, the index stores nothing for peers that may not exist. Cost: O(log peers) for
  * a record; while any link is unresolved, each new record also costs a check of its links.

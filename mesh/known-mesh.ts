@@ -1,7 +1,7 @@
 /**
  * This host's knowledge of the mesh: all peers' records, the link graph, and the routes and view derived from them. It
  * merges records from gossip, and publishes our own record after persisting it. At a limited rate (pacing.ts) it
- * derives routes and view again, removes unreachable peers, and draws a new short id if ours collides with another.
+ * derives routes and view again, and removes unreachable peers.
  *
  * Records of reachable peers are persisted, at most once in `rememberMs`. So a restarted router starts with its
  * previous view, and its tables do not change while it reconnects.
@@ -281,7 +281,7 @@ export class KnownMesh {
   }
 
   #isMember(peer: PeerKey): boolean {
-    return this.#deps.members.isMember(peer);
+    return this.#deps.members.mayConnect(peer);
   }
 
   #take(now: Millis, source: PeerKey, outcome: MergeOutcome): void {
@@ -369,7 +369,6 @@ export class KnownMesh {
       this.#deps.emit(event("info", "peer-collected", { peer }));
     }
     if (Array.from(this.#introduce).every((peer) => this.reachesWithout(peer))) this.own.othersLeadThere();
-    if (this.own.resolveShortIdConflict(this.topology.records)) this.#deps.count("short-id-changed");
     this.#view = this.#deriveView();
     this.#deps.emit({ kind: "topology-changed", view: this.#view });
     this.#publish();

@@ -199,7 +199,7 @@ export interface PeerView {
   readonly key: PeerKey;
   readonly id: HostId;
   readonly name: string;
-  /** A 32-bit id of the peer, which is never 0 and is unique once the topology has converged. */
+  /** A 32-bit id of the peer, which is never 0 and is derived from its key. */
   readonly shortId: number;
   /** Whether a path of established links leads from this host to the peer. */
   readonly reachable: boolean;
@@ -224,7 +224,8 @@ export interface PeerView {
 
 /** Decides which peers may take part (`mesh/members/members.ts`). */
 export interface MeshMembers {
-  isMember(peer: PeerKey): boolean;
+  /** Whether the peer is a member, and no other member has a better claim to its short id. */
+  mayConnect(peer: PeerKey): boolean;
   /** Returns this host's encoded credentials, which it sends in each hello. */
   credentials(): Uint8Array;
   /** Why an authenticated peer that showed `credentials` may not connect. */
@@ -280,7 +281,6 @@ export interface MeshStatus {
   readonly id: HostId;
   readonly key: PeerKey;
   readonly name: string;
-  readonly shortId: number;
   readonly port: number;
   /** The maximum number of control connections, or 0 for no limit. */
   readonly connectionLimit: number;

@@ -126,20 +126,4 @@ describe("a newcomer", () => {
     expect(introduced).toBe(true);
     expect(b.mesh.view.peers.get(c.key)?.reachable).toBe(true);
   });
-
-  it("with a short id that is taken gets another, if its key is the larger; else the other does", () => {
-    for (const seed of [14, 15, 16, 17]) {
-      const world = new ToyWorld(seed);
-      const a = world.launch({ host: "10.0.0.1", identitySeed: seed });
-      world.run(1_000);
-      const shortId = a.mesh.status().shortId;
-      const b = world.launch({ host: "10.0.0.2", identitySeed: seed + 100, targets: ["10.0.0.1"], shortId });
-      expect(b.mesh.status().shortId).toBe(shortId);
-      world.run(10_000);
-      const [low, high] = a.key < b.key ? [a, b] : [b, a];
-      expect(low.mesh.status().shortId).toBe(shortId);
-      expect(high.mesh.status().shortId).not.toBe(shortId);
-      expect(low.mesh.view.peers.get(high.key)?.shortId).toBe(high.mesh.status().shortId);
-    }
-  });
 });

@@ -226,7 +226,6 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       connectionLimit,
       meshId: meshId.length > 0 ? toHex(meshId) : undefined,
       name: this.#deps.nameOf(identity.key),
-      shortId: this.#known.own.shortId,
       roundTripMs: this.roundTripMs(),
       sparse: this.#limit.isSparse,
       fenced: this.#fence.cause,
@@ -419,7 +418,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     const { remote, hello } = connection;
     if (!remote || !hello || this.#admission.isOfOtherMesh(hello)) return;
     this.#admission.introduced(connection, hello);
-    if (!this.#deps.members.isMember(remote.key)) this.#credentialsShown(connection, hello.credentials);
+    if (!this.#deps.members.mayConnect(remote.key)) this.#credentialsShown(connection, hello.credentials);
   }
 
   #whyRefuse(connection: Connection): Refusal | undefined {
@@ -443,7 +442,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
 
   /** Disconnects and forgets hosts that are no longer members, and asks gossip for the records of any new members. */
   #dropStrangers(): void {
-    const isMember = (peer: PeerKey) => this.#deps.members.isMember(peer);
+    const isMember = (peer: PeerKey) => this.#deps.members.mayConnect(peer);
     for (const connection of Array.from(this.#neighbours.connections)) {
       const refusal =
         connection.remote && connection.isAdmitted && this.#admission.refusalOfMembers(connection.remote.key);

@@ -1,6 +1,5 @@
 /** Our own record returns with a higher version than we published: from an earlier launch, or from a twin. */
 import { describe, expect, it } from "vitest";
-import { seededRandom } from "../base/random.ts";
 import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import { Fence } from "./fence.ts";
 import { OwnRecord } from "./own-record.ts";
@@ -11,7 +10,7 @@ const nothingDurable = { get: () => undefined, keys: () => [] };
 function launched(): OwnRecord {
   const [identity] = identities;
   if (identity === undefined) throw new Error("no identity");
-  const deps = { crypto: standInCrypto, random: seededRandom(1), durable: nothingDurable };
+  const deps = { crypto: standInCrypto, durable: nothingDurable };
   const own = new OwnRecord({ ...deps, fence: new Fence() }, { identity, port: 6783, restartWindowMs: 120_000 });
   own.publish(0);
   return own;

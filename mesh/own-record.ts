@@ -14,7 +14,6 @@ import { mesh } from "../base/generated/mesh.js";
 import { keyBytes, type PeerKey, peerKeyOf } from "../base/host-id.ts";
 import type { DurableState, DurableWrite } from "../base/machine.ts";
 import { Pacing } from "../base/pacing.ts";
-import type { Random } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
@@ -63,13 +62,11 @@ export interface OwnRecordOptions {
 
 export class OwnRecord {
   readonly #crypto: Crypto;
-  readonly #random: Random;
   readonly #options: OwnRecordOptions;
   readonly #links = new Map<PeerKey, OwnLink>();
   readonly #sightings: Millis[] = [];
   #incarnation = 1;
   #version = 0;
-  #shortId: number;
   #dirty = true;
   /** Whether something other than the links has changed, so that the record is published at the faster pace. */
   #isUrgent = true;
@@ -83,15 +80,13 @@ export class OwnRecord {
   readonly #fence: Fence;
 
   constructor(
-    deps: { readonly crypto: Crypto; readonly random: Random; readonly durable: DurableState; readonly fence: Fence },
+    deps: { readonly crypto: Crypto; readonly durable: DurableState; readonly fence: Fence },
     options: OwnRecordOptions,
   ) {
     this.#crypto = deps.crypto;
-    this.#random = deps.random;
     this.#fence = deps.fence;
     this.#options = options;
     const past = this.#restore(deps.durable);
-    this.#shortId = past?.shortId ?? this.#drawShortId(() => false);
     if (!past) return;
     this.#incarnation = past.incarnation + 1;
     if (past.withdrawn) return;
@@ -101,10 +96,6 @@ export class OwnRecord {
 
   get incarnation(): number {
     return this.#incarnation;
-  }
-
-  get shortId(): number {
-    return this.#shortId;
   }
 
   get linkedPeers(): Iterable<PeerKey> {
@@ -196,18 +187,6 @@ export class OwnRecord {
     this.#isUrgent = true;
   }
 
-  /** Draws a new short id, and returns true, if a peer with a smaller key has the same short id as this host. */
-  resolveShortIdConflict(records: ReadonlyMap<PeerKey, PeerRecord>): boolean {
-    const own = this.#options.identity.key;
-    const others = [...records.values()].filter((record) => record.key !== own && !record.withdrawn);
-    if (!others.some((record) => record.shortId === this.#shortId && record.key < own)) return false;
-    const taken = new Set(others.map((record) => record.shortId));
-    this.#shortId = this.#drawShortId((shortId) => taken.has(shortId));
-    this.#dirty = true;
-    this.#isUrgent = true;
-    return true;
-  }
-
   withdraw(): void {
     this.#withdrawn = true;
     this.#links.clear();
@@ -250,7 +229,6 @@ export class OwnRecord {
     const { identity, port } = this.#options;
     const content = {
       publicKey: identity.publicKey,
-      shortId: this.#shortId,
       incarnation: this.#incarnation,
       version: this.#version,
       port,
@@ -274,7 +252,6 @@ export class OwnRecord {
     const follows =
       before?.incarnation === record.incarnation &&
       before.version + 1 === record.version &&
-      before.shortId === record.shortId &&
       before.withdrawn === record.withdrawn;
     if (!before || !follows) {
       this.#touched = [];
@@ -306,13 +283,6 @@ export class OwnRecord {
     const keys = new Map(read.value.linked.map((key) => [linkIdOf(peerKeyOf(key)), peerKeyOf(key)]));
     const decoded = decodeRecord(this.#crypto, read.value.record, (id) => keys.get(id));
     return decoded.ok && decoded.value.key === this.#options.identity.key ? decoded.value : undefined;
-  }
-
-  #drawShortId(isTaken: (shortId: number) => boolean): number {
-    for (;;) {
-      const shortId = this.#random.uint32();
-      if (shortId !== 0 && !isTaken(shortId)) return shortId;
-    }
   }
 }
 

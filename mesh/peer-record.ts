@@ -13,7 +13,7 @@
 import { decodeSafely, plain } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import { mesh } from "../base/generated/mesh.js";
-import { type HostId, keyBytes, type PeerKey } from "../base/host-id.ts";
+import { type HostId, keyBytes, type PeerKey, shortIdOf } from "../base/host-id.ts";
 import { partitionPoint } from "../base/lists.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import { hostIdOf } from "../crypto/identity.ts";
@@ -50,6 +50,7 @@ export interface PeerRecord {
   readonly key: PeerKey;
   readonly publicKey: Uint8Array;
   readonly hostId: HostId;
+  /** Derived from the key, as `hostId` is, so that a host cannot claim that of another host. */
   readonly shortId: number;
   readonly incarnation: number;
   readonly version: number;
@@ -71,10 +72,10 @@ export interface PeerRecord {
   readonly entry: Uint8Array;
 }
 
-export type RecordContent = Pick<
-  PeerRecord,
-  "publicKey" | "shortId" | "incarnation" | "version" | "port" | "withdrawn"
-> & { readonly links: readonly Link[]; readonly isStub?: boolean };
+export type RecordContent = Pick<PeerRecord, "publicKey" | "incarnation" | "version" | "port" | "withdrawn"> & {
+  readonly links: readonly Link[];
+  readonly isStub?: boolean;
+};
 
 /** Returns the full key of the known peer that a link's id stands for, or undefined if no such peer is known. */
 export type KeyOfId = (id: LinkId) => PeerKey | undefined;
@@ -97,7 +98,7 @@ export function signRecord(crypto: Crypto, seed: Uint8Array, content: RecordCont
     packed,
     unresolved: 0,
     key: signed.author,
-    hostId: hostIdOf(crypto, publicKey),
+    ...idsOf(crypto, publicKey),
   };
 }
 
@@ -106,8 +107,13 @@ export function signRecord(crypto: Crypto, seed: Uint8Array, content: RecordCont
  * new record itself, and checks the owner's signature against the result.
  */
 function encodeContent(fields: Omit<RecordContent, "links">, links: Uint8Array): Uint8Array {
-  const { shortId, port, withdrawn, isStub } = fields;
-  return plain(mesh.PeerRecord.encode({ shortId, port, withdrawn, ...(isStub && { isStub }), links }).finish());
+  const { port, withdrawn, isStub } = fields;
+  return plain(mesh.PeerRecord.encode({ port, withdrawn, ...(isStub && { isStub }), links }).finish());
+}
+
+function idsOf(crypto: Crypto, publicKey: Uint8Array): Pick<PeerRecord, "hostId" | "shortId"> {
+  const hostId = hostIdOf(crypto, publicKey);
+  return { hostId, shortId: shortIdOf(hostId) };
 }
 
 function digested(
@@ -194,8 +200,7 @@ function decodeUnresolved(
   const decoded = decodeSafely(signed.content, (content) => mesh.PeerRecord.decode(content));
   if (!decoded.ok) return decoded;
   const { epoch: incarnation, version } = signed;
-  const { shortId, port, withdrawn, isStub } = decoded.value;
-  if (shortId === 0) return failed("record-short-id");
+  const { port, withdrawn, isStub } = decoded.value;
   if (incarnation < 1 || incarnation > counterMax || version < 1 || version > counterMax) return failed("record-order");
   if (!isPort(port)) return failed("record-port");
   const links = checkLinks(decoded.value.links);
@@ -206,12 +211,11 @@ function decodeUnresolved(
   const record = {
     key: signed.author,
     publicKey,
-    hostId: hostIdOf(crypto, publicKey),
+    ...idsOf(crypto, publicKey),
     linked: [],
     unresolved: linkIds.length,
     ...digested(crypto, signed),
     packed: links.value,
-    shortId,
     incarnation,
     version,
     port,

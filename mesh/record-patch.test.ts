@@ -73,7 +73,7 @@ describe("packed links", () => {
 
 /** The owner's publications while its links change: each step toggles some, or changes their address. */
 function publications(steps: readonly (readonly number[])[]) {
-  const deps = { crypto, random: seededRandom(1), durable: { get: () => undefined, keys: () => [] } };
+  const deps = { crypto, durable: { get: () => undefined, keys: () => [] } };
   const own = new OwnRecord(
     { ...deps, fence: new Fence() },
     {
@@ -178,7 +178,7 @@ describe("a link to a peer without a record yet", () => {
         const peer = peerKeyOf(random.bytes(32));
         return { peer, remote: "10.0.0.1:6783", outbound: true };
       });
-      const rest = { shortId: 1, incarnation: 1, version: 1, port: 1, withdrawn: false };
+      const rest = { incarnation: 1, version: 1, port: 1, withdrawn: false };
       return signRecord(crypto, seed, { publicKey, links, ...rest }).bytes;
     });
     const topology = knowing([]);

@@ -18,7 +18,7 @@ const reader = identityOf(crypto, seededRandom(1).bytes(32));
 function recordOf(peer: number, version = 1, links = 0): PeerRecord {
   const { seed, publicKey } = identities[peer] as (typeof identities)[0];
   const linked = identities.slice(0, links).map(({ key }) => ({ peer: key, remote: "10.0.0.1:6783", outbound: true }));
-  const rest = { shortId: peer + 1, incarnation: 1, port: 6783, withdrawn: false };
+  const rest = { incarnation: 1, port: 6783, withdrawn: false };
   return signRecord(crypto, seed, { publicKey, version, links: linked, ...rest });
 }
 

@@ -15,7 +15,7 @@ const someRecord = fc
     peer: fc.nat(3),
     incarnation: fc.integer({ min: 1, max: 3 }),
     version: fc.integer({ min: 1, max: 3 }),
-    shortId: fc.integer({ min: 1, max: 2 }),
+    port: fc.integer({ min: 1, max: 2 }),
     links: fc.uniqueArray(fc.nat(11), { maxLength: 4 }),
   })
   .map(({ peer, links, ...change }) => recordOf(peer, links, change));

@@ -4,7 +4,9 @@
  *
  *     ./weave --install dev && node test/protocol-vectors.ts > docs/design/protocol-vectors.json
  */
+
 import { bytesEqual, toHex } from "../base/bytes.ts";
+import { shortIdOf } from "../base/host-id.ts";
 import type { Random } from "../base/random.ts";
 import { type Crypto, kemCiphertextBytes } from "../crypto/crypto.ts";
 import { type Identity, identityOf } from "../crypto/identity.ts";
@@ -124,7 +126,7 @@ function probe() {
   if (pairKey === undefined) throw new Error("the share is not valid");
   const request = {
     kind: "request",
-    shortId: 0x01020304,
+    shortId: shortIdOf(one.id),
     cookie: bytes(8, 3),
     echo: bytes(8, 0),
     content: bytes(0, 0),
@@ -138,7 +140,7 @@ function probe() {
 function peerRecord() {
   const links = [{ peer: two.key, remote: "192.0.2.2:6783", outbound: true }];
   const order = { incarnation: 3, version: 4, withdrawn: false };
-  const content = { publicKey: one.publicKey, shortId: 0x01020304, port: 6783, links, ...order };
+  const content = { publicKey: one.publicKey, port: 6783, links, ...order };
   const record = signPeerRecord(crypto, one.seed, content);
   const digest = new RecordDigest<typeof record>();
   digest.add(record);

@@ -342,7 +342,6 @@ export namespace mesh {
     class PeerRecord {
         constructor(properties?: mesh.PeerRecord.$Properties);
         $unknowns?: Uint8Array[];
-        shortId: number;
         port: number;
         links: Uint8Array;
         withdrawn: boolean;
@@ -354,7 +353,6 @@ export namespace mesh {
 
     namespace PeerRecord {
         interface $Properties {
-            shortId?: (number|null);
             port?: (number|null);
             links?: (Uint8Array|null);
             withdrawn?: (boolean|null);

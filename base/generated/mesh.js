@@ -1496,7 +1496,6 @@ export const mesh = $root.mesh = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        PeerRecord.prototype.shortId = 0;
         PeerRecord.prototype.port = 0;
         PeerRecord.prototype.links = $util.newBuffer([]);
         PeerRecord.prototype.withdrawn = false;
@@ -1509,8 +1508,6 @@ export const mesh = $root.mesh = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.shortId != null && $Object.hasOwnProperty.call(message, "shortId") && message.shortId !== 0)
-                writer.uint32(21).fixed32(message.shortId);
             if (message.port != null && $Object.hasOwnProperty.call(message, "port") && message.port !== 0)
                 writer.uint32(24).uint32(message.port);
             if (message.links != null && $Object.hasOwnProperty.call(message, "links") && message.links.length)
@@ -1552,15 +1549,6 @@ export const mesh = $root.mesh = (() => {
                 }
                 let wireType = tag & 7;
                 switch (tag >>>= 3) {
-                case 2: {
-                        if (wireType !== 5)
-                            break;
-                        if (value = reader.fixed32())
-                            message.shortId = value;
-                        else
-                            delete message.shortId;
-                        continue;
-                    }
                 case 3: {
                         if (wireType !== 0)
                             break;

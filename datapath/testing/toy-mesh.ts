@@ -2,7 +2,9 @@
  * Control machines joined by a toy gossip and toy processes under virtual time: unicasts are delayed, lost, repeated
  * and reordered as configured; routers and processes end and start again.
  */
+
 import type { PeerKey } from "../../base/host-id.ts";
+import { shortIdOf } from "../../base/host-id.ts";
 import { type Random, randomBelow, randomFraction, seededRandom } from "../../base/random.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
@@ -66,9 +68,10 @@ export class ToyMesh {
     this.#crypto = crypto;
     this.#encrypted = encrypted;
     this.random = seededRandom(seed);
-    this.hosts = Array.from({ length: count }, (_, i) => ({
-      identity: identityOf(crypto, new Uint8Array(32).fill(i + 1)),
-      shortId: 100 + i,
+    const identities = Array.from({ length: count }, (_, i) => identityOf(crypto, new Uint8Array(32).fill(i + 1)));
+    this.hosts = identities.map((identity, i) => ({
+      identity,
+      shortId: shortIdOf(identity.id),
       suites: suitePreference({ sealed: encrypted, cipher: "auto", hardwareAes: true }),
       router: undefined,
       process: undefined,

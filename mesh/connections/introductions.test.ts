@@ -24,7 +24,7 @@ function launch(
   const known = new Set<PeerKey>();
   const outputs: MeshOutput[] = [];
   const members: MeshMembers = {
-    isMember: (peer) => known.has(peer),
+    mayConnect: (peer) => known.has(peer),
     credentials: () => utf8Encode(`credentials of h${last}`),
     whyRefuse(peer, { length }) {
       if (known.has(peer)) return undefined;

@@ -15,7 +15,7 @@ const invented = Array.from({ length: 40 }, (_, i) => identityOf(crypto, seededR
 
 function content({ publicKey }: Identity, linkedTo: readonly PeerKey[]) {
   const links = linkedTo.map((peer, i) => ({ peer, remote: `10.9.9.${i + 1}:6783`, outbound: true }));
-  return { publicKey, shortId: 7, incarnation: 1, version: 1, port: 6783, links, withdrawn: false };
+  return { publicKey, incarnation: 1, version: 1, port: 6783, links, withdrawn: false };
 }
 
 /** Linked only to each other. */

@@ -18,7 +18,7 @@ function pair(refusal?: "ejected") {
   const outputs: MeshOutput[] = [];
   const members = {
     ...allMembers,
-    isMember: (peer: PeerKey) => !refusal && !ejected.has(peer),
+    mayConnect: (peer: PeerKey) => !refusal && !ejected.has(peer),
     whyRefuse: () => refusal,
   };
   const listener = world.launch({ host: "10.0.0.1", members, onOutput: (output) => outputs.push(output) });

@@ -34,7 +34,7 @@ const roundTripMsMax: Millis = 15_000;
 
 export interface NeighbourDeps extends Pick<ConnectionDeps, "crypto" | "secrets"> {
   readonly random: Random;
-  readonly members: Pick<MeshMembers, "isMember">;
+  readonly members: Pick<MeshMembers, "mayConnect">;
   readonly admission: PeerAdmission;
   launch(): OwnLaunch;
   /** Emits an output for the socket layer, gossip or the datapath. The mesh itself does not react to these outputs. */
@@ -78,17 +78,17 @@ export class Neighbours {
   readonly #connections = new Map<ConnectionId, Connection>();
   readonly #active = new Map<PeerKey, Connection>();
   readonly #duplicates: DuplicateConnections;
-  readonly #directSlots = new HandshakeSlots((peer) => this.#deps.members.isMember(peer));
+  readonly #directSlots = new HandshakeSlots((peer) => this.#deps.members.mayConnect(peer));
   /**
    * The handshake limits for clients that a front (a reverse proxy) forwards. They are separate, so that invented
    * client addresses cannot lock out hosts that connect directly.
    */
-  readonly #forwardedSlots = new HandshakeSlots((peer) => this.#deps.members.isMember(peer));
+  readonly #forwardedSlots = new HandshakeSlots((peer) => this.#deps.members.mayConnect(peer));
   #nextLimitWarningAt: Millis = Number.NEGATIVE_INFINITY;
   readonly #rollCall = new RollCall();
   /** The inbound connections that are not yet authenticated, each with the limit and source that it counts against. */
   readonly #halfOpen = new Map<ConnectionId, { readonly limit: HandshakeLimit; readonly host: string }>();
-  readonly #fronts = new Fronts((peer) => this.#deps.members.isMember(peer));
+  readonly #fronts = new Fronts((peer) => this.#deps.members.mayConnect(peer));
   #lastId: ConnectionId = -1;
   #ownAddresses: readonly string[] = [];
   /**

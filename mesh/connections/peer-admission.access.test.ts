@@ -41,7 +41,7 @@ function verdictOn({
   launch,
 }: typeof peer) {
   const members = {
-    isMember: () => isMember,
+    mayConnect: () => isMember,
     whyRefuse: (asked: string) => (asked === "earlier" ? (wasWelcome ? undefined : "not-a-member") : refusal),
     refusalProof: () => new Uint8Array(0),
   };

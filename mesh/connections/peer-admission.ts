@@ -91,7 +91,7 @@ export class PeerAdmission {
   /** Returns why the membership records refuse the peer, with the records that prove it. Undefined for a member. */
   refusalOfMembers(peer: PeerKey, credentials: Uint8Array = none): Refusal | undefined {
     const { members } = this.#deps;
-    if (members.isMember(peer)) return undefined;
+    if (members.mayConnect(peer)) return undefined;
     // Even valid credentials give `admission-pending`: they must enter our records before the peer becomes a neighbour.
     const code = members.whyRefuse(peer, credentials) ?? "admission-pending";
     const message = code === "invitation-expired" ? members.expiryText(credentials) : undefined;

@@ -23,7 +23,7 @@ describe("restart", () => {
     const world = new ToyWorld(1);
     const [a, b, c] = threeHosts(world);
     const published = [a, c].map((host) => host.publishedAt.length);
-    const shortId = b.mesh.status().shortId;
+    const shortId = b.mesh.view.peers.get(b.key)?.shortId;
     world.kill(b);
     for (let second = 0; second < 10; second++) {
       world.run(1_000);
@@ -41,7 +41,7 @@ describe("restart", () => {
       for (const host of [a, c]) expect(host.mesh.view.routes.nextHops(b.key)[0]).toBe(b.key);
     }
     expect(again.connected.size).toBe(2);
-    expect(again.mesh.status().shortId).toBe(shortId);
+    expect(again.mesh.view.peers.get(again.key)?.shortId).toBe(shortId);
     expect(a.mesh.view.peers.get(b.key)?.stale).toBe(false);
   });
 
@@ -137,7 +137,7 @@ describe("restart", () => {
     world.run(1_000);
     const again = world.launch({ ...b.options, durable: new Map() });
     world.run(20_000);
-    expect(a.mesh.view.peers.get(b.key)?.shortId).toBe(again.mesh.status().shortId);
+    expect(a.mesh.view.peers.get(b.key)?.shortId).toBe(again.mesh.view.peers.get(again.key)?.shortId);
     expect(a.mesh.view.peers.get(b.key)?.reachable).toBe(true);
     expect(again.mesh.status().fenced).toBeUndefined();
   });

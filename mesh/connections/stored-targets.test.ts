@@ -16,7 +16,7 @@ function afterEjection(targets = ["10.0.0.1", "10.0.9.1:6783"]) {
   const ejected = new Set<PeerKey>();
   const members: MeshMembers = {
     ...allMembers,
-    isMember: (peer) => !ejected.has(peer),
+    mayConnect: (peer) => !ejected.has(peer),
     whyRefuse: (peer) => (ejected.has(peer) ? "ejected" : undefined),
   };
   const dialled = new Set<string>();

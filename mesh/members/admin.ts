@@ -170,6 +170,7 @@ export class Admin {
     if (!invitation || !this.#decidesAbout(invitation) || invitation.expires <= seconds || this.#isFull()) return;
     if (this.#membership.standingOf(request.peer).state !== "unknown") return;
     if (!isInvited(crypto, mesh.recoveryKey, request.peer, request)) return;
+    if (this.#membership.shortIds.isTaken(request.peer)) return;
     const { notice } = request;
     // A host that has left needs a new notice. Members have seen the token's signature, and could otherwise replay it
     // to admit the host while it is powered off.
@@ -327,6 +328,11 @@ export class Admin {
   #admitNode({ peer, name, cluster }: Extract<AdminRequest, { readonly kind: "admit-node" }>): MembersReply {
     if (peer !== this.#self && !mayBecomeNode(this.#membership, peer, cluster))
       return nodeKeyRefusal(this.#membership, { peer, name }, cluster) ?? done;
+    if (this.#membership.shortIds.isTaken(peer))
+      return refused(
+        "API_REQUEST_INVALID",
+        `cannot admit ${name}: another host has its short id. Give the node a new key`,
+      );
     if (this.#isFull()) return full;
     const before = this.#statementOf({ peer, name: this.#membership.freeNameFor(peer, name, cluster) });
     this.#sign([{ ...before, terms: { ...before.terms, cluster } }]);

@@ -104,7 +104,7 @@ export class MemberRecords {
   constructor(deps: MembersDeps, identity: Identity, recoveryKey: PeerKey) {
     this.#crypto = deps.crypto;
     this.recoveryKey = recoveryKey;
-    this.membership = new Membership(recoveryKey);
+    this.membership = new Membership(deps.crypto, recoveryKey);
     this.records = new RecordSet(membersKind(recoveryKey), { ...deps, identity }, keyBytes(recoveryKey));
     // Accept versions whose timestamp lies in the future. Each record key has a single author, so such a version blocks
     // no other author, and hosts with a wrong clock accept the record too.

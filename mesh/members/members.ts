@@ -228,7 +228,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
 
   /** Why an authenticated peer that showed `credentials` may not connect. */
   whyRefuse(peer: PeerKey, credentials: Uint8Array): RefusalCode | undefined {
-    if (this.isMember(peer)) return undefined;
+    if (this.mayConnect(peer)) return undefined;
     if (!this.#mesh || this.#next) return "admission-pending";
     const code = whyRefuse(this.#mesh, this.#self, peer, credentials, this.#secondsOn);
     // A record signed by the replaced recovery key, such as an admission by a former password, is never merged,
@@ -240,6 +240,13 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     const isCutOff = !this.isAdmin(this.#self) && this.#mesh.membership.presentAdmins(this.#present).length === 0;
     const mayLackRecords = isCutOff || this.#deps.isWaitingAdmin?.(this.#self) === true;
     return code === "invitation-invalid" && mayLackRecords ? "admission-pending" : code;
+  }
+
+  /** Whether the peer is a member, and no other member has a better claim to its short id (short-ids.ts). */
+  mayConnect(peer: PeerKey): boolean {
+    const accepts = (mesh?: MemberRecords) =>
+      mesh?.membership.isMember(peer) === true && !mesh.membership.shortIds.isDisplaced(peer);
+    return accepts(this.#mesh) || accepts(this.#next?.mesh);
   }
 
   /** The text for the refusal `invitation-expired`. */

@@ -10,8 +10,10 @@
 import type { PeerKey } from "../../base/host-id.ts";
 import { maxOf } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
+import type { Crypto } from "../../crypto/crypto.ts";
 import type { SignedRecord } from "../../gossip/record-set.ts";
 import { freeName } from "./host-name.ts";
+import { ShortIds } from "./short-ids.ts";
 import {
   type AdminStatement,
   clusterKeysMax,
@@ -48,6 +50,7 @@ export interface OpenInvitation extends Invitation {
 const unknown: Standing = { state: "unknown", proof: [], terms: noTerms };
 
 export class Membership {
+  readonly shortIds: ShortIds;
   readonly #recoveryKey: PeerKey;
   /** The appointment or dismissal of each current or former admin, by the admin's key. */
   readonly #appointments = new Map<PeerKey, AdminRecord>();
@@ -63,7 +66,8 @@ export class Membership {
   #dismissals: ReadonlyMap<PeerKey, string> | undefined;
   #open: readonly OpenInvitation[] | undefined;
 
-  constructor(recoveryKey: PeerKey) {
+  constructor(crypto: Crypto, recoveryKey: PeerKey) {
+    this.shortIds = new ShortIds(crypto, this);
     this.#recoveryKey = recoveryKey;
   }
 
@@ -79,6 +83,7 @@ export class Membership {
     if (value.kind === "invitations") put(this.#invitations, author, isAdded && value);
     else if (value.kind === "admin") {
       put(this.#appointments, value.peer, isAdded && (record as AdminRecord));
+      this.shortIds.update(value.peer, this.wasMember(value.peer));
       this.#admins = undefined;
       this.#dismissals = undefined;
       this.#standings.clear();
@@ -86,6 +91,7 @@ export class Membership {
       const statements = (this.#statements.get(value.peer) ?? []).filter((statement) => statement.author !== author);
       if (isAdded) statements.push(record as HostRecord);
       put(this.#statements, value.peer, statements.length > 0 && statements);
+      this.shortIds.update(value.peer, this.wasMember(value.peer));
       this.#standings.delete(value.peer);
       if (!value.invitation) return;
       const uses = this.#uses.get(value.invitation) ?? new Set();

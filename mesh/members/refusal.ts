@@ -18,7 +18,7 @@ export function whyRefuse(
   secondsOn: (host: PeerKey) => number,
 ): RefusalCode | undefined {
   const { membership } = mesh;
-  if (membership.isMember(peer)) return undefined;
+  if (membership.isMember(peer)) return membership.shortIds.isDisplaced(peer) ? "duplicate-id" : undefined;
   if (membership.standingOf(peer).state === "ejected") return "ejected";
   // This host does not know the mesh's members yet, or the peer's credentials are still on their way into our records.
   // The peer dials again soon.
@@ -26,6 +26,7 @@ export function whyRefuse(
   const { records, invitation } = decodeCredentials(credentials);
   if (mesh.admitsDirectly(peer, records)) return undefined;
   const open = invitation && membership.invitation(invitation.invitation);
+  if (open && membership.shortIds.isTaken(peer)) return "duplicate-id";
   const cluster = open?.terms.cluster;
   if (cluster !== undefined && !mayBecomeNode(membership, peer, cluster)) return "not-a-member";
   // The expiry is judged by the issuer's clock, because that clock has set it.

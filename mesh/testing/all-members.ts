@@ -2,7 +2,7 @@
 import type { MeshMembers } from "../mesh-types.ts";
 
 export const allMembers: MeshMembers = {
-  isMember: () => true,
+  mayConnect: () => true,
   credentials: () => new Uint8Array(0),
   whyRefuse: () => undefined,
   expiryText: () => undefined,

@@ -19,7 +19,6 @@ export function recordOf(peer: number, links: readonly number[], change: Partial
   const identity = identities[peer] as Identity;
   const content = {
     publicKey: identity.publicKey,
-    shortId: peer + 1,
     incarnation: 1,
     version: 1,
     port: 6783,

@@ -31,8 +31,6 @@ export interface HostOptions extends Partial<MeshOptions> {
   readonly members?: MeshMembers;
   /** Gets each output of the mesh. */
   readonly onOutput?: (output: MeshOutput) => void;
-  /** The first that it draws. */
-  readonly shortId?: number;
 }
 
 interface Socket {
@@ -81,7 +79,7 @@ export class ToyHost {
     this.mesh = new Mesh(
       {
         crypto: world.crypto,
-        random: drawingFirst(random, options.shortId),
+        random,
         durable: durableOf(this.durable),
         secrets: () => options.secrets ?? [new Uint8Array(32)],
         members: options.members ?? allMembers,
@@ -399,16 +397,6 @@ export class ToyWorld {
       this.#everyTwoSeconds(host);
     });
   }
-}
-
-function drawingFirst(random: Random, first: number | undefined): Random {
-  let next = first;
-  const uint32 = () => {
-    const drawn = next ?? random.uint32();
-    next = undefined;
-    return drawn;
-  };
-  return { bytes: (length) => random.bytes(length), uint32 };
 }
 
 function linkName(a: ToyHost, b: ToyHost): string {

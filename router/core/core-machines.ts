@@ -102,7 +102,7 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions) {
       crypto,
       random,
       durable,
-      isMember: (peer) => members.isMember(peer),
+      isMember: (peer) => members.mayConnect(peer),
       mayReturn: (peer, absentMs) =>
         !mesh.hasLeft(peer) && absentMs < 1_000 * (members.termsOf(peer).ephemeralSeconds ?? Infinity),
       isFenced: () => mesh.isFenced,

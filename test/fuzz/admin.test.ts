@@ -164,9 +164,7 @@ function connectWith(victim: Victim, neighbours: readonly Identity[]) {
   const { member, send } = victim.connect(hostile);
   const links = [{ peer: hostile.key, remote: "192.0.2.1", outbound: false }];
   const facts = { name: "", port: 6_783, withdrawn: false, incarnation: 1, version: 1, links };
-  const records = neighbours.map(
-    ({ seed, publicKey }, i) => signPeerRecord(crypto, seed, { ...facts, publicKey, shortId: i + 1 }).bytes,
-  );
+  const records = neighbours.map(({ seed, publicKey }) => signPeerRecord(crypto, seed, { ...facts, publicKey }).bytes);
   for (const delta of deltasOf(records)) send(member.broadcast("topology", delta));
   send(member.presence(neighbours.map(({ key }) => key)));
   victim.pass(2_000);

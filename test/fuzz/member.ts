@@ -177,7 +177,7 @@ export class Member {
 
   #peerRecord(links: Parameters<typeof signRecord>[2]["links"]): Uint8Array {
     const random = this.#random;
-    const numbers = { shortId: random.uint32(), incarnation: 1 + this.#told, version: 1 + randomBelow(random, 9) };
+    const numbers = { incarnation: 1 + this.#told, version: 1 + randomBelow(random, 9) };
     const { publicKey, seed } = this.#identity;
     const content = { publicKey, name: "hostile", port, withdrawn: false, links, ...numbers };
     const { bytes } = signRecord(crypto, seed, content);

@@ -38,10 +38,9 @@ export function writeSettledDisks(mesh: LargeMesh, count: number, connectionLimi
   const addresses = new Map(
     hosts.map(({ identity, index }) => [identity.key, mesh.network.addressing.publicAddress(index)]),
   );
-  const records = hosts.map(({ index, identity }) =>
+  const records = hosts.map(({ identity }) =>
     signRecord(standInCrypto, identity.seed, {
       publicKey: identity.publicKey,
-      shortId: index + 1,
       incarnation: 2,
       version: 1,
       port: routerPort,

@@ -38,8 +38,7 @@ export function outboundLink(neighbour: Buffer, address: readonly number[], port
   return join(neighbour.subarray(0, 8), Buffer.of(opened | ipv4 | portFollows, ...address), bigEndian(port, 2));
 }
 
-export const peerContent = (shortId: number, port: number, links: Buffer): Buffer =>
-  join(fixed32Field(2, shortId), field(3, port), field(4, links));
+export const peerContent = (port: number, links: Buffer): Buffer => join(field(3, port), field(4, links));
 
 export const genesisOf = (address: number, prefixLength: number, founder: Buffer): Buffer =>
   join(fixed32Field(1, address), field(2, prefixLength), field(3, founder));

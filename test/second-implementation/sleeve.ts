@@ -62,7 +62,8 @@ export function pairKeyOf(own: Host, peer: Host): Buffer {
   return hkdf(x25519(secretOf(own), publicOf(secretOf(peer))), salt, "weave pair 1, key", 32);
 }
 
-export function probeRequest(pairKey: Buffer, receiver: Host, shortId: number, cookie: Buffer): Buffer {
+export function probeRequest(pairKey: Buffer, receiver: Host, sender: Host, cookie: Buffer): Buffer {
+  const shortId = sha256(sender.publicKey).readUInt32BE(2) || 1;
   const derived = hkdf(pairKey, receiver.publicKey, "weave probe 1", 4 + 32);
   const index = derived.readUInt32BE(0) || 1;
   const body = join(Buffer.of(1, 3, 1, 0), bigEndian(index, 4), bigEndian(shortId, 4), cookie, Buffer.alloc(8));

@@ -77,11 +77,11 @@ function session(): Example {
 
 function probe(): Example {
   const pairKey = pairKeyOf(first, second);
-  return { "pair key": pairKey, request: probeRequest(pairKey, second, 0x01020304, filled(8, 3)) };
+  return { "pair key": pairKey, request: probeRequest(pairKey, second, first, filled(8, 3)) };
 }
 
 function peerRecord(): Example {
-  const content = peerContent(0x01020304, 6_783, outboundLink(second.publicKey, [192, 0, 2, 2], 6_783));
+  const content = peerContent(6_783, outboundLink(second.publicKey, [192, 0, 2, 2], 6_783));
   const signed = signedRecord(first, { kind: "peer", epoch: 3, version: 4, content });
   const key = first.publicKey.toString("hex");
   return { signed, "entry in a detail": detailEntryOf(key, signed), sums: sumsOf(key, signed) };

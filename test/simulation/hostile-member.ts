@@ -247,7 +247,7 @@ class Attacker {
     });
     return (host) => {
       if (fooled.has(host)) return "answers a request whose sender a hostile member forged";
-      const isForged = host.router?.topology()?.peers.get(this.#victimKey)?.shortId === farAhead;
+      const isForged = host.router?.topology()?.peers.get(this.#victimKey)?.isStub;
       return isForged ? "has a topology record that a hostile member forged" : undefined;
     };
   }
@@ -271,7 +271,7 @@ class Attacker {
 
   #peerRecordOfVictim(): Uint8Array {
     const { seed, publicKey } = this.#asVictim;
-    const numbers = { shortId: farAhead, incarnation: farAhead, version: 1, port: routerPort };
+    const numbers = { incarnation: farAhead, version: 1, port: routerPort, isStub: true };
     const record = signPeerRecord(this.#world.crypto, seed, { ...numbers, publicKey, withdrawn: false, links: [] });
     return encodeTopologyDelta({ records: [record.bytes], patches: [] });
   }

@@ -173,8 +173,8 @@ export const mutants: readonly Mutant[] = [
     story: "ejections",
     violation: "is ejected, and is connected",
     file: "mesh/connections/peer-admission.ts",
-    find: "if (members.isMember(peer)) return undefined;",
-    replace: 'if (members.isMember(peer) || members.whyRefuse(peer, credentials) === "ejected") return undefined;',
+    find: "if (members.mayConnect(peer)) return undefined;",
+    replace: 'if (members.mayConnect(peer) || members.whyRefuse(peer, credentials) === "ejected") return undefined;',
   },
   {
     name: "a restarted router keeps the sessions of ejected hosts",

@@ -23,7 +23,7 @@ export class Host {
   readonly clocksAheadMs = new Map<PeerKey, number>();
 
   constructor(number: number, options: Partial<MembersOptions> = {}) {
-    this.identity = identityOf(crypto, new Uint8Array(32).fill(number));
+    this.identity = options.identity ?? identityOf(crypto, new Uint8Array(32).fill(number));
     this.name = options.name ?? `h${number}`;
     this.members = this.launch(options);
   }
