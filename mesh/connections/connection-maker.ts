@@ -333,7 +333,7 @@ export class ConnectionMaker {
       ...destination(now, target, peer, now),
       dialing: first,
       hasAnswered: true,
-      isSecondTry: true,
+      isPreferred: true,
     });
   }
 
@@ -447,6 +447,9 @@ export class ConnectionMaker {
       return undefined;
     }
     const isLearned = !this.#isNamed(due) || due.nextCandidate >= due.ownCandidates;
+    // Without this rank, a simultaneous dial in the other IP family could replace the connection, and no second try follows.
+    const isRedial = due.metAt.length > 0 && !isLearned && !isTunnel(endpoint) && due.nextCandidate === 0;
+    due.isPreferred = isRedial && [...this.#targets.values()].find(({ peer }) => peer === due.peer) === due;
     due.nextCandidate++;
     due.state = "dialing";
     due.dialing = endpoint;

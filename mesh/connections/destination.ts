@@ -38,8 +38,8 @@ export interface Destination {
   connectedAt: Millis;
   /** Whether the expected peer has ever proved its identity at this destination. */
   hasAnswered: boolean;
-  /** Whether this is a single dial that is meant to replace the peer's connection in the other IP family. */
-  readonly isSecondTry?: boolean;
+  /** Whether the dial returns to the peer's first address, so that its connection wins over any other. */
+  isPreferred?: boolean;
   lastEnd: ConnectionEnd | undefined;
   lastEndAt: Millis;
 }
@@ -82,8 +82,8 @@ export function isLiteral(host: string): boolean {
  * both ends keep the one with the lower nonce, so a lower rank wins. A token has addresses of both IP families, and
  * with fully random nonces it would be chance which family two hosts end up using.
  */
-export function rankOf({ isSecondTry }: Destination, endpoint: DialTarget): number {
-  if (isSecondTry) return 0;
+export function rankOf({ isPreferred }: Destination, endpoint: DialTarget): number {
+  if (isPreferred) return 0;
   if (isTunnel(endpoint)) return 3;
   return familyOf(endpoint.host) === "IPv6" ? 2 : 1;
 }
