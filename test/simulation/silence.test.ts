@@ -79,14 +79,17 @@ describe("a dead host is noticed", () => {
     const count = (name: string) => world.eventCounts.get(`connection-${name}`) ?? 0;
     late.powerCut(false);
     run(restMs);
-    const [ups, downs] = [count("up"), count("down")];
+    const downs = count("down");
+    // The founder pings when its end is up. Cutting the return path at that moment holds back the first pong.
+    const connected = new Set<Host>();
+    world.eventListeners.push((host, { name }) => name === "connection-up" && connected.add(host));
     late.start();
-    for (let ms = 0; ms < 30_000 && count("up") < ups + 2; ms++) run(1);
+    for (let ms = 0; ms < 30_000 && !connected.has(founder); ms++) run(1);
     const check = () => founder.feed({ kind: "check", hosts: [late.identity.key] });
-    world.cut(founder.index, late.index);
+    world.cut(late.index, founder.index);
     check();
     run(5_000);
-    world.mend(founder.index, late.index);
+    world.mend(late.index, founder.index);
     run(2_500);
     expect([reaches(founder, late), count("down")]).toEqual([true, downs]);
     late.powerCut(false);
