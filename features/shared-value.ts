@@ -34,6 +34,11 @@ interface Declaration<Name, Value> {
    * Without this function, a confined host may not share it.
    */
   isWithin?(value: NoInfer<Value>, networks: readonly GrantedNetwork[]): boolean;
+  /**
+   * Returns how many items readers index for the value, which its author pays for (gossip/README.md#budgets). It is
+   * needed only if that can be far more than the elements of the value's JSON text.
+   */
+  itemsOf?(value: NoInfer<Value>): number;
   /** Set this if writing or withdrawing the value can restrict access. Admins then check that hosts enforce it. */
   readonly restricts?: RestrictionKind;
   /**
@@ -96,6 +101,12 @@ export class SharedValue<const Name extends string, Value> {
     if (!success) ignoreError("invalid-shared-value-is-left-out");
     this.#read.set(bytes, success ? output : undefined);
     return this.#read.get(bytes);
+  }
+
+  /** Returns the declaration's `itemsOf` for an encoded value, or 0 if the value is invalid. */
+  itemsIn(bytes: Uint8Array): number {
+    const value = this.read(bytes);
+    return value === undefined ? 0 : (this.declaration.itemsOf?.(value) ?? 0);
   }
 
   write(value: Value | undefined): Uint8Array | undefined {

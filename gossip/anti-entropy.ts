@@ -29,6 +29,7 @@ import { bytesEqual, utf8Encode } from "../base/bytes.ts";
 import { Pacing } from "../base/pacing.ts";
 import { randomFraction, shuffled } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
+import { signatureCost } from "./budgets.ts";
 import type { StateChannel } from "./channel.ts";
 import { digestHash } from "./channel.ts";
 import type { Relay } from "./relay.ts";
@@ -219,6 +220,7 @@ export class AntiEntropy {
       channel.hasLearned = true;
     }
     if (!payload) return;
+    this.#relay.accounting.chargeRecords(neighbour.peer, channel.state.screen?.(payload, now) ?? []);
     channel.hashBeforeNews ??= channel.hash();
     this.#newsSoon(now);
     channel.exchangesDelivered++;
@@ -369,6 +371,7 @@ export class AntiEntropy {
 
   #mayQuestion(now: Millis, neighbour: Neighbour): boolean {
     if (neighbour.mayQuestion(now)) return true;
+    this.#relay.accounting.chargeNeighbour(neighbour.peer, signatureCost);
     this.#relay.outbox.report("throttled", "warn", "gossip-throttled", { peer: neighbour.peer });
     return false;
   }

@@ -1,6 +1,7 @@
 /**
  * Broadcasts: each router delivers a broadcast once and forwards the source's bytes along the tree that is rooted at the
- * source, never back to the sender. Channels that this router does not know are forwarded as well.
+ * source, never back to the sender. Channels that this router does not know are forwarded as well, within a budget
+ * (accounting.ts).
  *
  * A router may have no route to the source, and so cannot compute the source's tree. An example is a new peer, whose
  * first broadcast is the record that announces it. The router then names itself as the root of the tree, and the
@@ -41,19 +42,21 @@ export class Broadcasts {
 
   receive(now: Millis, from: PeerKey, { broadcast, original, hopLimit, root }: BroadcastFrame): void {
     const { source, channel: name, payload } = broadcast;
-    const { self, routes, channels, outbox } = this.#relay;
+    const { self, routes, channels, outbox, accounting } = this.#relay;
     const channel = channels.get(name);
     if (!this.#isNew(now, original)) {
       if (channel) channel.repeats++;
       return;
     }
+    const records = channel?.state?.screen?.(payload, now) ?? [];
+    accounting.chargeRecords(from, records);
     if (channel) {
       channel.broadcastsDelivered++;
       channel.broadcastAt = now;
       outbox.push({ kind: "deliver", channel: name, source, mode: "broadcast", payload });
     } else this.#relay.outbox.counts.unknownChannel++;
     const way = broadcastWay(routes, self, source, root, from);
-    if (way.hops.length === 0) return;
+    if (way.hops.length === 0 || !accounting.mayForwardBroadcast(now, from, original, records)) return;
     if (hopLimit === 0) {
       outbox.report("hopLimit", "warn", "gossip-hop-limit", { source, channel: name });
       return;

@@ -12,7 +12,20 @@ import type { Identity } from "../crypto/identity.ts";
 /** The maximum size of a payload or a digest. Larger ones are refused and counted. */
 export const payloadBytesMax = 262_144;
 
-/** Gossip's read-only view of a channel's state. The module that owns the channel merges each `deliver` output. */
+/**
+ * What a channel has found out about one record of `bytes` bytes before merging it:
+ * - `new`: it is verified, and its author has paid for it.
+ * - `known`: this router has it.
+ * - `delayed`: its claimed author is over its budget.
+ * - `unverified`: it is malformed, outdated or not allowed now, so its signature was not checked.
+ * - `forged`: its signature is wrong.
+ * - `mismatched`: its signature is wrong here, but may be right for a router in another state.
+ */
+export type Screened =
+  | { readonly verdict: "new" | "known" | "unverified" | "forged" | "mismatched"; readonly bytes: number }
+  | { readonly verdict: "delayed"; readonly bytes: number; readonly author: PeerKey };
+
+/** Gossip's view of a channel's state. The module that owns the channel merges each `deliver` output. */
 export interface ChannelState {
   /**
    * A summary from which a neighbour can compute the difference, of at most `payloadBytesMax`. Equal states must give
@@ -27,6 +40,11 @@ export interface ChannelState {
    * Returns undefined if there is nothing more to ask. Without this method, gossip answers once with `digest()`.
    */
   refine?(remoteDigest: Uint8Array): Uint8Array | undefined;
+  /**
+   * Verifies the records of a payload that gossip is about to deliver, and charges their authors. It does not change
+   * the replicated state. Without this method, the whole payload counts as unverified.
+   */
+  screen?(payload: Uint8Array, now: Millis): readonly Screened[];
 }
 
 /** The routes that gossip needs. The mesh derives them from links that both ends list as established. */
@@ -75,11 +93,17 @@ export type GossipOutput =
       readonly mode: "broadcast" | "unicast" | "exchange";
       readonly payload: Uint8Array;
     }
+  /** A neighbour has caused work for which no author pays. `cost` is in the unit of budgets.ts. */
+  | { readonly kind: "charge"; readonly peer: PeerKey; readonly cost: number }
+  /** A record or unicast of `peer` was dropped, because `peer` is over its budget. */
+  | { readonly kind: "over-budget"; readonly peer: PeerKey }
   | EventOutput;
 
 export interface GossipDeps {
   readonly crypto: Crypto;
   readonly random: Random;
+  /** Only members have budgets of their own, because anyone can invent keys. If absent, every key is a member's. */
+  readonly isMember?: (peer: PeerKey) => boolean;
   /** The channels that have a state, by name. `GossipOptions.unicastChannels` lists those without a state. */
   readonly channels: ReadonlyMap<string, ChannelState>;
 }
@@ -156,8 +180,12 @@ export const noGossipCounts = {
   hopLimit: 0,
   oversized: 0,
   unicastsDropped: 0,
-  /** Unicasts to this peer that had no valid signature of their source. */
+  /** Unicasts that had no valid signature of their source. */
   unicastsForged: 0,
   /** Digests not answered because a neighbour asked too often. */
   throttled: 0,
+  /** Unicasts that were dropped because their source was over its budget. */
+  unicastsOverBudget: 0,
+  /** Messages that were not forwarded because too many unverified ones had arrived. */
+  unverifiedDropped: 0,
 };

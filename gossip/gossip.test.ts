@@ -101,7 +101,10 @@ describe("unicast", () => {
   it("to us is delivered, to others passed along with one hop less", () => {
     const { gossip } = gossipAlone();
     const here = gossip.step(1, { kind: "received", from: near, bytes: encodeUnicastFrame(unicast(self), 0) });
-    expect(here).toMatchObject([{ kind: "deliver", channel: "talk", source: near, mode: "unicast" }]);
+    expect(here).toMatchObject([
+      { kind: "charge", peer: near },
+      { kind: "deliver", channel: "talk", source: near, mode: "unicast" },
+    ]);
     const on = sends(gossip.step(1, { kind: "received", from: near, bytes: encodeUnicastFrame(unicast(), 3) }));
     expect(on).toMatchObject([{ to: other, frame: { ok: true, value: { kind: "unicast", hopLimit: 2 } } }]);
   });
@@ -124,7 +127,10 @@ describe("unicast", () => {
       gossip.step(1, { kind: "received", from: near, bytes: encodeUnicastFrame(one, 5) });
     const outputs = forgeries.flatMap(receive);
     expect(outputs).toMatchObject(
-      forgeries.map(() => ({ kind: "event", name: "gossip-unicast-forged", facts: { from: near } })),
+      forgeries.flatMap(() => [
+        { kind: "event", name: "gossip-unicast-forged", facts: { from: near } },
+        { kind: "charge", peer: near },
+      ]),
     );
     expect(gossip.status().counters.unicastsForged).toBe(forgeries.length);
     expect(receive(signed)).toMatchObject([{ kind: "deliver", source: far }]);
@@ -144,7 +150,10 @@ describe("unicast", () => {
   it("ends at its hop limit", () => {
     const bytes = encodeUnicastFrame(unicast(), 0);
     const outputs = gossipAlone().gossip.step(1, { kind: "received", from: near, bytes });
-    expect(outputs).toMatchObject([{ kind: "event", name: "gossip-hop-limit" }]);
+    expect(outputs).toMatchObject([
+      { kind: "charge", peer: near },
+      { kind: "event", name: "gossip-hop-limit" },
+    ]);
   });
 
   it("to ourselves is delivered without a neighbour", () => {
@@ -203,7 +212,10 @@ describe("what a neighbour sends", () => {
   it("is dropped, counted and told when it does not decode", () => {
     const { gossip } = gossipAlone();
     const outputs = gossip.step(1, { kind: "received", from: near, bytes: Uint8Array.of(255, 255, 255) });
-    expect(outputs).toMatchObject([{ kind: "event", name: "gossip-malformed", facts: { peer: near } }]);
+    expect(outputs).toMatchObject([
+      { kind: "charge", peer: near },
+      { kind: "event", name: "gossip-malformed", facts: { peer: near } },
+    ]);
     expect(gossip.status().neighbours.find(({ peer }) => peer === near)?.malformed).toBe(1);
   });
 

@@ -2,7 +2,8 @@
  * The gossip state machine. It moves opaque payloads on named channels: by broadcast tree, unicast and anti-entropy.
  *
  * Guarantees: a broadcast is delivered at most once at each peer, even while routes change. Anti-entropy repairs lost
- * broadcasts. Messages are forwarded byte for byte, also on unknown channels. No message from a neighbour causes an
+ * broadcasts. Messages are forwarded byte for byte, also on unknown channels (accounting.ts).
+ * No message from a neighbour causes an
  * exception or grows memory beyond the named limits. Gossip stores nothing on disk. Cost: O(hops on the tree) per
  * broadcast, O(1) per unicast, and after a change log2(neighbours) summaries per interval.
  */
@@ -10,8 +11,10 @@
 import type { PeerKey } from "../base/host-id.ts";
 import type { Machine } from "../base/machine.ts";
 import { type Millis, never } from "../base/time.ts";
+import { Accounting } from "./accounting.ts";
 import { AntiEntropy } from "./anti-entropy.ts";
 import { Broadcasts } from "./broadcast.ts";
+import { signatureCost } from "./budgets.ts";
 import { Channel, type StateChannel } from "./channel.ts";
 import type {
   GossipDeps,
@@ -43,7 +46,8 @@ export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> 
     this.#channels = channelsOf(deps, options);
     const stateChannels = new Map([...this.#channels].filter((entry) => hasState(entry)));
     this.#sender = new Sender(this.#outbox, limits);
-    const parts = { channels: this.#channels, sender: this.#sender, outbox: this.#outbox };
+    const accounting = new Accounting(identity.key, this.#outbox);
+    const parts = { accounting, channels: this.#channels, sender: this.#sender, outbox: this.#outbox };
     this.#relay = { ...deps, ...parts, identity, self: identity.key, limits, routes: noRoutes };
     this.#broadcasts = new Broadcasts(this.#relay);
     this.#unicasts = new Unicasts(this.#relay);
@@ -133,6 +137,7 @@ export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> 
     const decoded = decodeFrame(bytes);
     if (!decoded.ok) {
       neighbour.malformed++;
+      this.#relay.accounting.chargeNeighbour(from, signatureCost + 4 * bytes.length);
       this.#outbox.report("malformed", "warn", "gossip-malformed", { peer: from, reason: decoded.error });
       return;
     }

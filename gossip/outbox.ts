@@ -5,7 +5,7 @@
  *   gossip-oversized          our own payload or digest is too large, and dropped
  *   gossip-unroutable         no route to a unicast's destination
  *   gossip-hop-limit          a message crossed too many links (a routing loop)
- *   gossip-unicast-forged     a unicast to this router was not signed by the peer that it names as its source
+ *   gossip-unicast-forged     a unicast was not signed by the peer that it names as its source
  *   gossip-neighbour-slow     changes for a neighbour are dropped until its connection has drained
  *   gossip-neighbour-drained  the connection has drained, and an exchange follows
  *   gossip-unicast-dropped    a unicast was dropped because too much waits in the connection

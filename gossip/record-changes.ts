@@ -12,6 +12,8 @@ export interface RefusedRecord {
 
 export class Changes<R extends Pick<Envelope, "id" | "bytes">> {
   readonly refused: RefusedRecord[] = [];
+  /** The number of refused records whose signature was wrong. */
+  forged = 0;
   readonly #kind: string;
   readonly #added = new Map<string, R>();
   readonly #removed = new Map<string, R>();

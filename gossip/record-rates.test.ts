@@ -1,10 +1,12 @@
 /** A member that rewrites its records without pause is delayed, and no other host is. */
+
 import { expect, test } from "vitest";
 import { ok } from "../base/error.ts";
 import { seededRandom } from "../base/random.ts";
 import { type Identity, identityOf } from "../crypto/identity.ts";
 import { realCrypto } from "../crypto/primitives.ts";
 import { standInCrypto } from "../crypto/testing/stand-in.ts";
+import { rates } from "./budgets.ts";
 import { RecordSet } from "./record-set.ts";
 import { encodeRecords, signRecord } from "./signed-record.ts";
 
@@ -28,7 +30,7 @@ function newSet(): RecordSet<undefined> {
       read: ({ author, content }) => ok({ key: `${author}/${content[0]}`, value: undefined }),
       rivalsMax: 1,
       limit: ({ author }) => ({ group: author, records: Infinity, bytes: Infinity }),
-      isRateLimited: () => true,
+      rateOf: () => rates.author,
     },
     { crypto, identity: self, durable: { get: () => undefined, keys: () => [] } },
   );

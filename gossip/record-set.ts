@@ -21,14 +21,16 @@ import type { PeerKey } from "../base/host-id.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
 import { roundRobin } from "../base/lists.ts";
 import type { DurableState, DurableWrite } from "../base/machine.ts";
+import { getOrCreate, setLatest } from "../base/maps.ts";
+import type { Millis } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
+import { Budgets, type Rate, signatureCost } from "./budgets.ts";
 import { type DecodeCache, noDecodeCache } from "./decode-cache.ts";
-import type { ChannelState } from "./gossip-types.ts";
+import type { ChannelState, Screened } from "./gossip-types.ts";
 import { Changes, type RefusedRecord } from "./record-changes.ts";
 import { digestEntry, RecordDigest } from "./record-digest.ts";
 import { compareRecords, type Limit, RecordLimits, type TotalLimit } from "./record-limits.ts";
-import { RecordRates } from "./record-rates.ts";
 import {
   authorOf,
   compareAge,
@@ -74,6 +76,8 @@ export interface RecordKind<T> {
    * limit group of their own. If the result changes for any other reason, call `reviewAuthors`.
    */
   mayWrite?(record: SignedRecord<T>, set: RecordSet<T>): boolean;
+  /** Like `mayWrite`, for a test that must parse the content. It runs only after the signature has been checked. */
+  mayContain?(record: SignedRecord<T>): boolean;
   /** How many records of one key with equal epoch and version are kept, as evidence that they contradict each other. */
   readonly rivalsMax: number;
   /** If set, a newer record can also replace (cover) older records that have other keys. */
@@ -84,8 +88,10 @@ export interface RecordKind<T> {
    */
   limit(record: SignedRecord<T>): Limit;
   readonly total?: TotalLimit;
-  /** Whether record-rates.ts applies to this author. If so, call `setTime` every few seconds. */
-  isRateLimited?(author: PeerKey): boolean;
+  /** Returns the author's budget, or undefined if it is exempt. Budgets need a call of `setTime` every few seconds. */
+  rateOf?(author: PeerKey): Rate | undefined;
+  /** Returns the cost of a verified record, if its readers have more work than its size suggests. Must not throw. */
+  costOf?(record: SignedRecord<T>): number;
 }
 
 export interface Covering<T> {
@@ -143,6 +149,10 @@ export interface RecordSetDeps {
 }
 
 const clocksDifferMs = 86_400_000;
+/** The rest of a payload is ignored after this many wrong signatures. Anti-entropy delivers any valid records again. */
+const forgedPerPayloadMax = 16;
+/** More than the records of the largest payload. */
+const screenedMax = 4_096;
 const nothing = new Uint8Array(0);
 
 export class RecordSet<T> {
@@ -159,7 +169,13 @@ export class RecordSet<T> {
   readonly #limits: RecordLimits<SignedRecord<T>>;
   readonly #digest = new RecordDigest<SignedRecord<T>>();
   readonly #waiting = new WaitingRecords<SignedRecord<T>>();
-  readonly #rates = new RecordRates();
+  readonly #budgets = new Budgets<PeerKey>();
+  /** The budgets' clock. Unlike `#unixMs`, it never goes back. */
+  #elapsedMs: Millis = 0;
+  /** The results of signature checks, for records outside the set. */
+  readonly #signatures = new WeakMap<SignedRecord<T>, boolean>();
+  /** The records whose signatures `#screen` has checked, by id, until `merge` takes them. */
+  readonly #screened = new Map<string, SignedRecord<T>>();
   #delayed = 0;
   #refused = 0;
   #overLimit = 0;
@@ -179,6 +195,7 @@ export class RecordSet<T> {
       // author, which the receiver keeps dropping, cannot fill every exchange.
       diff: (message) => payloadsOf(roundRobin(this.#digest.lackedBy(message), ({ author }) => author)),
       refine: (message) => this.#digest.questionFor(message),
+      screen: (payload) => this.#screen(payload),
     };
     const changes = new Changes<SignedRecord<T>>(kind.name);
     const stored = deps.durable
@@ -192,7 +209,7 @@ export class RecordSet<T> {
 
   /** Sets the clock for the check of versions and for the rate limits. `unixMs` is in milliseconds since 1970. */
   setTime(unixMs: number): void {
-    this.#rates.drain(unixMs - this.#unixMs);
+    this.#elapsedMs += Math.max(0, unixMs - this.#unixMs);
     this.#unixMs = unixMs;
   }
 
@@ -221,11 +238,11 @@ export class RecordSet<T> {
 
   /**
    * Returns the records that match `isWanted`, among those whose authors may not write now.
-   * Every call verifies the signatures of the matching records.
+   * Only records with a valid signature are returned.
    */
   waitingRecords(isWanted: (record: SignedRecord<T>) => boolean): readonly SignedRecord<T>[] {
     const wanted = [...this.#waiting.values()].filter(isWanted);
-    return wanted.filter((record) => isSigned(this.#deps.crypto, this.#domain, record));
+    return wanted.filter((record) => this.#verify(record));
   }
 
   /** Returns the records of a limit's group, newest first. The list is not a copy, and changes with the set. */
@@ -267,9 +284,7 @@ export class RecordSet<T> {
     const changes = new Changes<SignedRecord<T>>(this.#kind.name);
     const received = decodeRecords(payload);
     if (received === undefined) this.#refuse(changes, "payload", undefined);
-    for (const bytes of received ?? [])
-      if (this.#rates.isExceeded(authorOf(bytes))) this.#delayed++;
-      else this.#mergeOne(bytes, changes);
+    for (const bytes of received ?? []) if (changes.forged < forgedPerPayloadMax) this.#mergeOne(bytes, changes);
     this.#mergeWaiting(changes);
     return changes.finished();
   }
@@ -282,10 +297,12 @@ export class RecordSet<T> {
     const changes = new Changes<SignedRecord<T>>(this.#kind.name);
     for (const record of this.records()) {
       // A record whose limit group has changed enters again below, if its new group has room.
-      if (this.#mayWrite(record) && this.#limits.isInItsGroup(record)) continue;
+      if (this.#mayWrite(record) && this.#mayContain(record) && this.#limits.isInItsGroup(record)) continue;
       this.#remove(record, changes);
       this.#waiting.add(record);
     }
+    // An author's limit may have become smaller.
+    for (const record of this.records()) this.#evictExcess(record, changes);
     this.#mergeWaiting(changes, true);
     return changes.finished();
   }
@@ -304,16 +321,73 @@ export class RecordSet<T> {
     const { bytes } = signRecord(crypto, identity, this.#domain, { epoch, version, content });
     const record = this.#read(bytes, changes);
     const isNew = record?.key === key && !this.#ids.has(record.id);
-    if (isNew && this.#mayWrite(record) && this.#wouldEnter(record) && this.#isSound(record, changes))
-      this.#enter(record, changes);
+    const isAllowed = isNew && this.#mayWrite(record) && this.#mayContain(record);
+    if (isAllowed && this.#wouldEnter(record) && this.#isSound(record, changes)) this.#enter(record, changes);
     this.#mergeWaiting(changes);
     return changes.finished();
   }
 
+  #screen(payload: Uint8Array): readonly Screened[] {
+    const received = decodeRecords(payload);
+    if (received === undefined) return [{ verdict: "forged", bytes: payload.length }];
+    const results: Screened[] = [];
+    let forged = 0;
+    for (const bytes of received) {
+      const verdict = this.#verdictOn(bytes);
+      results.push(
+        verdict === "delayed"
+          ? { verdict, bytes: bytes.length, author: authorOf(bytes) }
+          : { verdict, bytes: bytes.length },
+      );
+      if (verdict === "forged" && ++forged === forgedPerPayloadMax) break;
+    }
+    return results;
+  }
+
+  #verdictOn(bytes: Uint8Array): Screened["verdict"] {
+    const id = recordId(this.#deps.crypto, bytes);
+    const screened = this.#screened.get(id);
+    if (screened !== undefined) return this.#verify(screened) ? "known" : "forged";
+    if (this.#ids.has(id) || this.#waiting.get(id) !== undefined) return "known";
+    if (this.#isOverBudget(authorOf(bytes))) return "delayed";
+    const read = this.#decodeCached(bytes)?.record;
+    if (!read?.ok) return "unverified";
+    const record = read.value;
+    if (this.#isFromFuture(record) || this.#isOutdated(record)) return "unverified";
+    if (!this.#mayWrite(record) || !this.#limits.hasRoom(record)) return "unverified";
+    setLatest(this.#screened, id, record, screenedMax);
+    return this.#verify(record) ? "new" : "forged";
+  }
+
+  /** Whether the record's signature is valid. The first call checks it, and charges the author if it is. */
+  #verify(record: SignedRecord<T>): boolean {
+    return getOrCreate(this.#signatures, record, () => {
+      if (!isSigned(this.#deps.crypto, this.#domain, record)) return false;
+      // This host's own records are free: after its disk was restored from a backup, the host must get its newer
+      // records back from its neighbours at once.
+      const rate = record.author === this.#deps.identity.key ? undefined : this.#kind.rateOf?.(record.author);
+      if (rate === undefined) return true;
+      const cost = Math.max(signatureCost, record.bytes.length, this.#kind.costOf?.(record) ?? 0);
+      this.#budgets.charge(this.#elapsedMs, record.author, cost, rate);
+      return true;
+    });
+  }
+
+  #isOverBudget(author: PeerKey): boolean {
+    return this.#budgets.isExceeded(this.#elapsedMs, author) && this.#kind.rateOf?.(author) !== undefined;
+  }
+
   #mergeOne(bytes: Uint8Array, changes: Changes<SignedRecord<T>>): void {
     const id = recordId(this.#deps.crypto, bytes);
+    const screened = this.#screened.get(id);
+    this.#screened.delete(id);
     if (this.#ids.has(id)) return;
-    const record = this.#read(bytes, changes);
+    // A screened record is paid for, even if it has overdrawn its author's budget.
+    if (screened === undefined && this.#isOverBudget(authorOf(bytes))) {
+      this.#delayed++;
+      return;
+    }
+    const record = screened ?? this.#waiting.get(id) ?? this.#read(bytes, changes);
     if (record === undefined || !this.#wouldEnter(record)) return;
     if (this.#mayWrite(record)) this.#verifyAndEnter(record, changes);
     else this.#waiting.add(record);
@@ -322,7 +396,7 @@ export class RecordSet<T> {
   /** Adds the waiting records whose authors may write by now. Repeats, as an added record may authorise others. */
   #mergeWaiting(changes: Changes<SignedRecord<T>>, isDue: boolean = changes.takeProgress()): void {
     for (let due = isDue; due; due = changes.takeProgress())
-      for (const record of this.#waiting.values()) {
+      for (const record of Array.from(this.#waiting.values())) {
         if (!this.#mayWrite(record)) continue;
         this.#waiting.delete(record);
         // The record may be in the set already, if it arrived again after its author gained the right to write.
@@ -334,16 +408,23 @@ export class RecordSet<T> {
     return this.#kind.mayWrite?.(record, this) !== false;
   }
 
+  #mayContain(record: SignedRecord<T>): boolean {
+    return this.#kind.mayContain?.(record) !== false;
+  }
+
+  #isFromFuture({ epoch, version }: Envelope): boolean {
+    const latestMs = this.#unixMs + clocksDifferMs;
+    return version > latestMs || epoch > latestMs / 1_000;
+  }
+
   #read(bytes: Uint8Array, changes: Changes<SignedRecord<T>>): SignedRecord<T> | undefined {
-    const { decodeCache = noDecodeCache } = this.#deps;
-    const decoded = decodeCache(this.#scope, bytes, () => this.#decode(bytes));
+    const decoded = this.#decodeCached(bytes);
     if (decoded === undefined) {
       this.#refuse(changes, "size", undefined);
       return undefined;
     }
     const { envelope, record } = decoded;
-    const latestMs = this.#unixMs + clocksDifferMs;
-    if (envelope.version > latestMs || envelope.epoch > latestMs / 1_000) {
+    if (this.#isFromFuture(envelope)) {
       this.#refuse(changes, "version", envelope.author);
       return undefined;
     }
@@ -352,6 +433,11 @@ export class RecordSet<T> {
       return undefined;
     }
     return record.value;
+  }
+
+  #decodeCached(bytes: Uint8Array) {
+    const { decodeCache = noDecodeCache } = this.#deps;
+    return decodeCache(this.#scope, bytes, () => this.#decode(bytes));
   }
 
   /** Decodes a record without verifying its signature. Returns undefined if `bytes` is too short or too long. */
@@ -374,14 +460,11 @@ export class RecordSet<T> {
   }
 
   #verifyAndEnter(record: SignedRecord<T>, changes: Changes<SignedRecord<T>>): void {
-    if (!isSigned(this.#deps.crypto, this.#domain, record)) this.#refuse(changes, "signature", record.author);
-    else if (this.#isSound(record, changes)) {
-      // This host's own records are not rate-limited: after its disk was restored from a backup, the host must get its
-      // newer records back from its neighbours at once.
-      if (record.author !== this.#deps.identity.key && this.#kind.isRateLimited?.(record.author))
-        this.#rates.count(record);
-      this.#enter(record, changes);
-    }
+    if (!this.#verify(record)) {
+      changes.forged++;
+      this.#refuse(changes, "signature", record.author);
+    } else if (!this.#mayContain(record)) this.#waiting.add(record);
+    else if (this.#isSound(record, changes)) this.#enter(record, changes);
   }
 
   #isSound(record: SignedRecord<T>, changes: Changes<SignedRecord<T>>): boolean {
@@ -400,22 +483,27 @@ export class RecordSet<T> {
     changes.refused.push({ reason, author });
   }
 
-  /** Whether `record` is not outdated by a record of the same key or by a covering record, and fits the limits. */
+  /** Whether `record` is not outdated, and fits the limits. */
   #wouldEnter(record: SignedRecord<T>): boolean {
+    if (this.#isOutdated(record)) return false;
+    if (this.#limits.hasRoom(record)) return true;
+    this.#overLimit++;
+    return false;
+  }
+
+  /** Whether a record of the same key or a covering record supersedes `record`. */
+  #isOutdated(record: SignedRecord<T>): boolean {
     const known = this.at(record.key);
     const [first] = known;
     if (first !== undefined) {
       const age = compareAge(record, first);
-      if (age < 0) return false;
-      if (age === 0 && known.length >= this.#kind.rivalsMax && compareRecords(record, oldestOf(known)) < 0)
-        return false;
+      if (age < 0) return true;
+      if (age === 0 && known.length >= this.#kind.rivalsMax && compareRecords(record, oldestOf(known)) < 0) return true;
     }
     const { covering } = this.#kind;
     for (const key of covering?.coveringKeys(record, this) ?? [])
       for (const existing of this.at(key))
-        if (compareAge(existing, record) > 0 && covering?.covers(existing, record)) return false;
-    if (this.#limits.hasRoom(record)) return true;
-    this.#overLimit++;
+        if (compareAge(existing, record) > 0 && covering?.covers(existing, record)) return true;
     return false;
   }
 
@@ -426,6 +514,11 @@ export class RecordSet<T> {
     this.#add(record, changes);
     const rivals = this.at(record.key);
     if (rivals.length > rivalsMax) this.#remove(oldestOf(rivals), changes);
+    this.#evictExcess(record, changes);
+  }
+
+  /** Evicts records until the group of `record` and the whole set are within their limits. */
+  #evictExcess(record: SignedRecord<T>, changes: Changes<SignedRecord<T>>): void {
     for (let next = this.#limits.excess(record); next !== undefined; next = this.#limits.excess(record))
       this.#remove(next, changes);
   }
@@ -442,6 +535,7 @@ export class RecordSet<T> {
 
   #add(record: SignedRecord<T>, changes: Changes<SignedRecord<T>>): void {
     this.#ids.add(record.id);
+    this.#signatures.delete(record);
     this.#byKey.set(record.key, [...this.at(record.key), record].toSorted(compareRecords));
     this.#digest.add(record);
     this.#limits.add(record);

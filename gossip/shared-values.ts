@@ -28,8 +28,9 @@ import {
 import { type Millis, never } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
+import { rates } from "./budgets.ts";
 import type { ChannelState } from "./gossip-types.ts";
-import { compareRecords } from "./record-limits.ts";
+import { compareRecords, type Limit } from "./record-limits.ts";
 import {
   type RecordChanges,
   type RecordKind,
@@ -77,6 +78,8 @@ export interface SharedValuesDeps {
   readonly validate?: ((name: string, value: Uint8Array) => void) | undefined;
   /** Whether a name is of a kind that this release does not know. Absent: every kind is known. */
   readonly isUnknown?: ((name: string) => boolean) | undefined;
+  /** Returns how many items the readers of a value index for it. Absent: none. */
+  readonly itemsOf?: ((name: string, value: Uint8Array) => number) | undefined;
   /** Decides who may write what. If absent, every host may write every name that does not belong to another host. */
   readonly authors?: Authors | undefined;
 }
@@ -89,8 +92,7 @@ export interface Authors {
   isVoid?(name: string): boolean;
   /**
    * If `author` is a confined host, returns the test that each of its values must pass, and otherwise undefined. The
-   * test's results are cached, so return the same function while they stay the same. The test may throw, and it gets
-   * values whose signature is not checked yet.
+   * test's results are cached, so return the same function while they stay the same. The test may throw.
    */
   confinementOf?(author: PeerKey): Confinement | undefined;
 }
@@ -121,9 +123,16 @@ export const valueBytesMax = 131_072;
 const depthMax = 32;
 /** Limits for each author and for the whole set, so that no member can use up the memory and disks of all hosts. */
 const authorLimit = { records: 4_096, bytes: 4_194_304 };
+const confinedLimit = { records: 1_024, bytes: 1_048_576 };
 /** The quota for a confined host's values of unknown kinds, which cannot be checked against its confinement. */
 const unknownLimit = { records: 16, bytes: 65_536 };
 const totalLimit = { records: 65_536, bytes: 268_435_456 };
+/** The costs (budgets.ts) of validating one element of a JSON list or object, and of indexing one item. */
+const elementCost = 32;
+const itemCost = 128;
+/** After any change, readers may go through all values of the author again. A confined host pays this for each byte. */
+const storedByteCost = 1 / 64;
+const comma = 0x2c;
 
 /**
  * How many times this host shares a value again after another record that is signed with this host's key has replaced
@@ -162,7 +171,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
   readonly #void = new Set<string>();
   #isFenced = false;
 
-  constructor({ crypto, durable, validate, isUnknown, authors }: SharedValuesDeps, identity: Identity) {
+  constructor({ crypto, durable, validate, isUnknown, itemsOf, authors }: SharedValuesDeps, identity: Identity) {
     this.#self = identity.key;
     this.#authors = authors;
     const kind: RecordKind<Stored> = {
@@ -174,16 +183,25 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
         validate?.(name, value);
         return true;
       },
-      mayWrite: ({ author, value }) => this.#mayWrite(author, value.name) && this.#isWithinConfinement(author, value),
+      mayWrite: ({ author, value }) => this.#mayWrite(author, value.name),
+      mayContain: ({ author, value }) => this.#isWithinConfinement(author, value),
       rivalsMax: 1,
       covering: slotCovering(placeOf),
       limit: ({ author, value }) =>
-        authors?.confinementOf?.(author) !== undefined && isUnknown?.(value.name)
+        this.#isConfined(author) && isUnknown?.(value.name)
           ? { group: `${author} unknown`, ...unknownLimit }
-          : { group: author, ...authorLimit },
+          : this.#limitOf(author),
       // This host's own values are never evicted: without its labels, it could not enforce its containers' policies.
       total: { ...totalLimit, isProtected: (author) => author === this.#self || this.#isAdmin(author as PeerKey) },
-      isRateLimited: () => true,
+      rateOf: (author) => {
+        // An admin's revocation or policy must never wait.
+        if (this.#isAdmin(author)) return undefined;
+        return this.#isConfined(author) ? rates.smallAuthor : rates.author;
+      },
+      costOf: ({ author, value }) => {
+        const storedBytes = this.#isConfined(author) ? this.#set.usage(author).bytes : 0;
+        return readingCostOf(value, itemsOf) + storedByteCost * storedBytes;
+      },
     };
     this.#set = new RecordSet(kind, { crypto, identity, durable });
     for (const record of this.#set.records()) this.#add(record);
@@ -316,7 +334,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     const { slot, replaced } = this.#slotFor(name, versionsAhead);
     const key = keyOf(this.#self, name, slot);
     const content = contentOf(named, slot);
-    const limit = { group: this.#self, ...authorLimit };
+    const limit = this.#limitOf(this.#self);
     if (!this.#set.hasRoomFor(limit, replaced?.key ?? key, content, this.#isAdmin(this.#self))) return [full];
     const version = this.#versionFor(named, slot, versionsAhead);
     const [own] = this.#set.at(key);
@@ -381,6 +399,14 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     return passes;
   }
 
+  #limitOf(author: PeerKey): Limit {
+    return { group: author, ...(this.#isConfined(author) ? confinedLimit : authorLimit) };
+  }
+
+  #isConfined(author: PeerKey): boolean {
+    return this.#authors?.confinementOf?.(author) !== undefined;
+  }
+
   #isAdmin(author: PeerKey): boolean {
     return this.#authors?.isAdmin(author) === true;
   }
@@ -428,6 +454,21 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
       { kind: "values-changed", names },
     ];
   }
+}
+
+/** Estimates the work of a value's readers, which a short text can make large with many tiny elements or items. */
+function readingCostOf({ name, value }: Named, itemsOf: SharedValuesDeps["itemsOf"]): number {
+  if (value === undefined || !isShallow(value)) return 0;
+  let elements = 0;
+  for (let at = value.indexOf(comma); at !== -1; at = value.indexOf(comma, at + 1)) elements++;
+  let items = 0;
+  try {
+    items = itemsOf?.(name, value) ?? 0;
+  } catch {
+    // `validate` throws for the same value, so no reader will index it.
+    ignoreError("unreadable-value-is-refused");
+  }
+  return Math.max(elementCost * elements, itemCost * items);
 }
 
 /** Turns refusals into the event `value-not-kept`. Used for writes that have no API request to report a refusal to. */

@@ -1,6 +1,6 @@
 /**
- * Unicasts: a payload for one peer, signed by its source and forwarded from next hop to next hop. The destination alone
- * checks the signature, which covers source, destination, channel and payload.
+ * Unicasts: a payload for one peer, signed by its source and forwarded from next hop to next hop. The signature covers
+ * source, destination, channel and payload. Every hop checks it, so that the source pays for a flood, and not its relay.
  *
  * A unicast may be lost, and then the module that owns the channel asks again. A unicast that a relay replays within
  * ten minutes is ignored, unless very many others came since (`seen-messages.ts`). After that a replay is possible, so
@@ -8,13 +8,15 @@
  *
  * While peers disagree on the topology, next hops may form a loop. A unicast never returns to the neighbour that it
  * came from, and the hop limit ends the loop. A hop normally lowers that limit by 1, but by `detourHops` if the next
- * hop is only a guess. Cost: O(1), and one signature or verification at each end.
+ * hop is only a guess. Cost: O(1), and one signature or verification at each router.
  */
+
 import { concatBytes, utf8Encode } from "../base/bytes.ts";
 import { keyBytes, type PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
+import { signatureCost } from "./budgets.ts";
 import type { Relay } from "./relay.ts";
 import { SeenMessages } from "./seen-messages.ts";
 import { encodeUnicast, encodeUnicastFrame, type Frame, nonceBytes, type SignedUnicast, type Unicast } from "./wire.ts";
@@ -40,6 +42,8 @@ function isSignedBy(crypto: Crypto, source: PeerKey, { original, signature }: Si
 export class Unicasts {
   readonly #relay: Relay;
   readonly #seen = new SeenMessages(rememberMs);
+  /** The unicasts for other peers. A repeated one is still forwarded, because a detour can pass a router twice. */
+  readonly #relayed = new SeenMessages(rememberMs);
 
   constructor(relay: Relay) {
     this.#relay = relay;
@@ -54,17 +58,28 @@ export class Unicasts {
   }
 
   receive(now: Millis, from: PeerKey, { unicast, signed, hopLimit }: UnicastFrame): void {
-    if (unicast.destination === this.#relay.self) {
-      if (this.#admit(now, from, unicast, signed)) this.#deliver(unicast);
-      return;
+    const { self, accounting, isMember, outbox } = this.#relay;
+    const bytes = signed.original.length;
+    // The first hop also limits the sum of a source's unicasts to all destinations.
+    if (from === unicast.source) accounting.chargeNeighbour(from, signatureCost);
+    if (!accounting.admitsUnicast(now, unicast)) return;
+    const isForUs = unicast.destination === self;
+    const isAuthentic = this.#verify(from, unicast, signed);
+    const isNew = isAuthentic && (isForUs ? this.#seen : this.#relayed).admit(now, signed.signature);
+    const sourcePays = isNew && isMember?.(unicast.source) !== false && isMember?.(unicast.destination) !== false;
+    if (sourcePays) accounting.chargeUnicast(now, unicast, bytes);
+    else accounting.chargeNeighbour(from, signatureCost + bytes);
+    if (isForUs) {
+      if (isNew) this.#deliver(unicast);
+    } else if (sourcePays || (isAuthentic && accounting.mayForwardUnverified(now, from, 1, bytes))) {
+      outbox.counts.forwarded++;
+      this.#forward(from, unicast, signed, hopLimit);
     }
-    this.#relay.outbox.counts.forwarded++;
-    this.#forward(from, unicast, signed, hopLimit);
   }
 
-  /** Whether the unicast has a valid signature of its source and is not a replay. Reports a forged signature. */
-  #admit(now: Millis, from: PeerKey, { source, channel }: Unicast, signed: SignedUnicast): boolean {
-    if (isSignedBy(this.#relay.crypto, source, signed)) return this.#seen.admit(now, signed.signature);
+  /** Whether the unicast has a valid signature of its source. Reports a forged signature. */
+  #verify(from: PeerKey, { source, channel }: Unicast, signed: SignedUnicast): boolean {
+    if (isSignedBy(this.#relay.crypto, source, signed)) return true;
     this.#relay.outbox.report("unicastsForged", "warn", "gossip-unicast-forged", { source, from, channel });
     return false;
   }

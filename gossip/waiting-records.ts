@@ -1,6 +1,6 @@
 /**
  * Holds records in memory whose authors may not write now: the permission may arrive later, or return. A record that
- * does not fit is dropped, and anti-entropy delivers it again. Signatures are not checked yet.
+ * does not fit is dropped, and anti-entropy delivers it again. Their signatures may be unchecked.
  */
 import type { Envelope } from "./signed-record.ts";
 
@@ -18,6 +18,10 @@ export class WaitingRecords<R extends Pick<Envelope, "id" | "bytes">> {
   /** Returns the waiting records in the order of their arrival. */
   values(): Iterable<R> {
     return this.#records.values();
+  }
+
+  get(id: string): R | undefined {
+    return this.#records.get(id);
   }
 
   add(record: R): void {

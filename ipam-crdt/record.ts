@@ -11,6 +11,7 @@
  * peers that own nothing. It also replaces an older decision if it removes at least the same usage records
  * (ipam-crdt/README.md#concurrent-decisions). So the ring grows with the mesh and not with its history.
  */
+
 import * as v from "valibot";
 import { type Cidr, type Ipv4, networkOf } from "../base/address.ts";
 import { decodeSafely, fromHex, toHex } from "../base/bytes.ts";
@@ -18,6 +19,7 @@ import { failed, ok, type Result } from "../base/error.ts";
 import { ipam } from "../base/generated/ipam-crdt.js";
 import { keyBytes, type PeerKey } from "../base/host-id.ts";
 import { anyBytes, caseOf, encodeAs, keyField, listOf, numberIn, readCase } from "../base/wire-fields.ts";
+import { rates } from "../gossip/budgets.ts";
 import type { RecordKind, RecordSet, RecordVersion, SignedRecord } from "../gossip/record-set.ts";
 import { compareAge, type Envelope } from "../gossip/signed-record.ts";
 import type { Genesis } from "./genesis.ts";
@@ -134,7 +136,7 @@ export function ringKind(genesis: Genesis, authority: Authority): RecordKind<Rin
       isProtected: (group) =>
         [adminsGroup, decisionsLimit.group].includes(group) || authority.isAdmin(group as PeerKey),
     },
-    isRateLimited: (author) => !authority.isAdmin(author),
+    rateOf: (author) => (authority.isAdmin(author) ? undefined : rates.author),
   };
 }
 

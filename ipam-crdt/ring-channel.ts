@@ -7,7 +7,7 @@ import { bytesEqual, concatBytes } from "../base/bytes.ts";
 import type { ChannelState } from "../gossip/gossip-types.ts";
 import { RecordDigest } from "../gossip/record-digest.ts";
 import type { Ring } from "./ring.ts";
-import { encodeRingDelta } from "./wire.ts";
+import { decodeRingDelta, encodeRingDelta } from "./wire.ts";
 
 const idLength = 8;
 const none = new Uint8Array(0);
@@ -37,6 +37,17 @@ export function ringChannel(ringNow: () => Ring | undefined): ChannelState {
         encodeRingDelta({ meshId, genesis: isNewcomer ? genesis : none, records }),
       );
       return isNewcomer && deltas.length === 0 ? [encodeRingDelta({ meshId, genesis, records: none })] : deltas;
+    },
+    screen(payload, now) {
+      const ring = ringNow();
+      const delta = decodeRingDelta(payload);
+      if (!delta.ok) return [{ verdict: "forged", bytes: payload.length }];
+      const { meshId, genesis, records } = delta.value;
+      const isOurs =
+        ring &&
+        (genesis.length > 0 ? bytesEqual(genesis, ring.genesis.bytes) : bytesEqual(meshId, ring.genesis.meshId));
+      if (!isOurs) return [{ verdict: "mismatched", bytes: payload.length }];
+      return ring.records.channelState.screen?.(records, now) ?? [];
     },
     refine(remote) {
       const ring = ringNow();

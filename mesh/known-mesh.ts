@@ -25,7 +25,7 @@ import type { RecordPatch } from "./record-patch.ts";
 import { RejectedRecords } from "./rejected-records.ts";
 import { LinkGraph } from "./routes/link-graph.ts";
 import { Routes } from "./routes/routes.ts";
-import { deltasOf, type MergeOutcome, type News, peersMax, Topology } from "./topology.ts";
+import { deltasOf, type MergeOutcome, type News, peersMax, Topology, unverifiedPerDeltaMax } from "./topology.ts";
 import { topologyViewOf } from "./topology-view.ts";
 import { decodeTopologyDelta } from "./wire.ts";
 
@@ -38,11 +38,6 @@ const rememberMs = 5_000;
 const tellWithinMostMs = 500;
 const tellWithinPerPeerMs = 5;
 const introduceMs = 100;
-/**
- * After this many record patches in one gossip payload have failed the costly signature check, the rest of the payload
- * is ignored.
- */
-const unverifiedPerDeltaMax = 4;
 
 export interface KnownMeshDeps extends MeshDeps {
   readonly emit: (output: MeshOutput) => void;
@@ -93,7 +88,11 @@ export class KnownMesh {
     this.#restartWindowMs = options.restartWindowMs;
     this.own = new OwnRecord(deps, options);
     const collectAfterMs = 2 * options.restartWindowMs;
-    this.topology = new Topology(deps.crypto, { self: this.#self, collectAfterMs }, deps.decodeCache);
+    this.topology = new Topology(
+      deps.crypto,
+      { self: this.#self, collectAfterMs, isMember: (peer) => this.#isMember(peer) },
+      deps.decodeCache,
+    );
     this.#routes = this.#deriveRoutes();
     this.#view = this.#deriveView();
   }
@@ -287,6 +286,7 @@ export class KnownMesh {
   #take(now: Millis, source: PeerKey, outcome: MergeOutcome): void {
     switch (outcome.kind) {
       case "known":
+      case "delayed":
         return;
       case "news":
         this.#enterGraph(outcome);

@@ -95,6 +95,9 @@ export type MeshInput =
       readonly addresses: readonly SpareAddress[];
       readonly mapped: ReadonlyMap<PeerKey, Endpoint>;
     }
+  /** Gossip's outputs of the same names. */
+  | { readonly kind: "charge"; readonly peer: PeerKey; readonly cost: number }
+  | { readonly kind: "over-budget"; readonly peer: PeerKey }
   /** Sends a gossip payload to a neighbour. */
   | { readonly kind: "send"; readonly to: PeerKey; readonly bytes: Uint8Array }
   /**
@@ -149,6 +152,8 @@ export type MeshOutput =
   | { readonly kind: "resolve"; readonly target: string }
   | { readonly kind: "write"; readonly connection: ConnectionId; readonly bytes: Uint8Array }
   | { readonly kind: "trust"; readonly connection: ConnectionId; readonly trust: Trust }
+  /** Pauses or resumes reading from the socket, so that TCP slows down a peer that is over its budget. */
+  | { readonly kind: "reading"; readonly connection: ConnectionId; readonly isPaused: boolean }
   /** Closes the socket after all written bytes are flushed, or after 1 s at the latest. */
   | { readonly kind: "close"; readonly connection: ConnectionId }
   /** A peer has become a neighbour. `endpoint` is the remote end of its control connection. */
@@ -303,6 +308,8 @@ export interface MeshStatus {
   readonly connections: readonly ConnectionStatus[];
   /** The other meshes whose hosts were recently refused in handshakes. */
   readonly otherMeshes: readonly OtherMesh[];
+  /** The hosts whose messages were delayed within the last minute, because they had exceeded a budget. */
+  readonly overBudget: readonly PeerKey[];
   /** The latest rejected records of the topology, by sender and reason. */
   readonly refusedRecords: readonly RejectedRecord[];
   readonly peers: TopologyView["peers"];

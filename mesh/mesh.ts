@@ -184,6 +184,11 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
   step(now: Millis, input: MeshInput): readonly MeshOutput[] {
     this.#now = now;
     this.#outputs = [];
+    if (input.kind === "charge" || input.kind === "over-budget") {
+      if (input.kind === "charge") this.#neighbours.budgets.charge(now, input.peer, input.cost);
+      else this.#neighbours.budgets.noteDelayed(now, input.peer);
+      return this.#outputs;
+    }
     // A fast path for the most frequent inputs. They run no timers, and can at most schedule a liveness check.
     if (input.kind === "send" || input.kind === "tcp-fallback") {
       if (input.kind === "send") this.#send(input.to, input.bytes);
@@ -240,6 +245,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       ].filter(
         ({ target, state }) => target === undefined || state === "established" || !this.#targets.ejected.has(target),
       ),
+      overBudget: this.#neighbours.budgets.delayedHosts(this.#now).filter((peer) => this.#deps.members.isMember(peer)),
       refusedRecords: this.#known.rejected.all(),
       otherMeshes: this.#failures.foreignMeshes(this.#now, meshId),
       peers: this.view.peers,
@@ -324,7 +330,10 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     else this.#neighbours.accepted(now, connection, input.remote, input.local);
   }
 
-  #take(now: Millis, input: Exclude<MeshInput, { kind: "send" | "tcp-fallback" } | { connection: unknown }>): void {
+  #take(
+    now: Millis,
+    input: Exclude<MeshInput, { kind: "send" | "tcp-fallback" | "charge" | "over-budget" } | { connection: unknown }>,
+  ): void {
     switch (input.kind) {
       case "wake":
         return;

@@ -1,6 +1,6 @@
 /**
- * The sockets of control connections, with TLS (tls.ts). Executes the mesh's `dial`, `resolve`, `write`, `trust` and
- * `close`, and reports each `TransportInput`.
+ * The sockets of control connections, with TLS (tls.ts). Executes the mesh's `dial`, `resolve`, `write`, `trust`,
+ * `reading` and `close`, and reports each `TransportInput`.
  *
  * `accepted` and `dialed` are reported when TCP is open, before TLS costs anything. The mesh counts handshakes and
  * limits their time from then on, and may close the connection at once. `secured` follows, and only then are there
@@ -33,7 +33,10 @@ import { channelOf, HostTls, type HostTlsOptions, type TlsEvents } from "./tls.t
 import type { GuardedStream } from "./tls-guard/guarded-stream.ts";
 import { defaultProcessorShare, HandshakeQueue, type ProcessorShare } from "./tls-guard/handshake-queue.ts";
 
-export type TransportOutput = Extract<MeshOutput, { readonly kind: "dial" | "resolve" | "write" | "trust" | "close" }>;
+export type TransportOutput = Extract<
+  MeshOutput,
+  { readonly kind: "dial" | "resolve" | "write" | "trust" | "reading" | "close" }
+>;
 
 export interface TcpTransportOptions extends HostTlsOptions {
   /** The address to listen on; undefined for all, IPv4 and IPv6. */
@@ -148,6 +151,9 @@ export class TcpTransport {
         return;
       case "trust":
         this.#trust(output.connection, output.trust);
+        return;
+      case "reading":
+        this.#held.get(output.connection)?.stream?.setPaused(output.isPaused);
         return;
       case "close":
         this.#close(output.connection);

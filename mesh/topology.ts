@@ -13,16 +13,18 @@
 import { bytesEqual } from "../base/bytes.ts";
 import type { Result } from "../base/error.ts";
 import type { PeerKey } from "../base/host-id.ts";
+import { setLatest } from "../base/maps.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";
+import { Budgets, rates, signatureCost } from "../gossip/budgets.ts";
 import { type DecodeCache, noDecodeCache } from "../gossip/decode-cache.ts";
-import type { ChannelState } from "../gossip/gossip-types.ts";
+import type { ChannelState, Screened } from "../gossip/gossip-types.ts";
 import { RecordDigest } from "../gossip/record-digest.ts";
 import { authorOf } from "../gossip/signed-record.ts";
 import { KeyIndex } from "./key-index.ts";
 import { compareRecords, decodeRecord, type PeerRecord, verifyRecord } from "./peer-record.ts";
 import { decodePatch, patched } from "./record-patch.ts";
-import { encodeTopologyDelta, patchesPerDeltaMax, recordsPerDeltaMax } from "./wire.ts";
+import { decodeTopologyDelta, encodeTopologyDelta, patchesPerDeltaMax, recordsPerDeltaMax } from "./wire.ts";
 
 /**
  * The most peers whose records are stored. With records of `recordBytesMax`, one member can make every host store at
@@ -33,6 +35,13 @@ import { encodeTopologyDelta, patchesPerDeltaMax, recordsPerDeltaMax } from "./w
 export const peersMax = 4_096;
 /** The size in bytes at which a topology delta is full. A single record may still exceed it. */
 const deltaBytesSoftMax = 32_768;
+/**
+ * After this many record patches in one gossip payload have failed the costly signature check, the rest of the payload
+ * is ignored.
+ */
+export const unverifiedPerDeltaMax = 4;
+/** How many results of signature checks may wait between `screen` and the merge. */
+const screenedMax = 1_024;
 
 export interface News {
   readonly kind: "news";
@@ -48,11 +57,18 @@ export type MergeOutcome =
   /** A record with our signature that we did not just publish: from another host with our key, or an earlier launch. */
   | { readonly kind: "own"; readonly record: PeerRecord }
   | { readonly kind: "known" }
+  /** The author is over its budget. Anti-entropy delivers its record again. */
+  | { readonly kind: "delayed"; readonly author: PeerKey }
   /** A patch for a version that we lack, or (`unverified`) one whose result does not match its signature. */
   | { readonly kind: "gap"; readonly unverified: boolean }
   | { readonly kind: "refused"; readonly reason: string };
 
+/** A record that is newer than ours but not verified yet, or why there is none. */
+type Candidate = { readonly kind: "candidate"; readonly record: PeerRecord } | MergeOutcome;
+
 export interface TopologyOptions {
+  /** If absent, every key is a member's. */
+  readonly isMember?: (peer: PeerKey) => boolean;
   readonly self: PeerKey;
   readonly collectAfterMs: number;
 }
@@ -68,6 +84,13 @@ export class Topology implements ChannelState {
   readonly #unreachableSince = new Map<PeerKey, Millis>();
   /** The peers that were reachable at some time, and so really exist. A member could invent the others. */
   readonly #proven = new Set<PeerKey>();
+  readonly #budgets = new Budgets<PeerKey>();
+  /** The results of the signature checks of `screen`, by record id, until the merge takes them. */
+  readonly #screened = new Map<string, boolean>();
+  /** When `screen` last accepted a record of each author. The merge follows at the same time. */
+  readonly #screenedAt = new Map<PeerKey, Millis>();
+  /** The time of the last call of `screen` or `collect`. */
+  #now: Millis = 0;
   #isReached: (peer: PeerKey) => boolean = () => false;
 
   constructor(crypto: Crypto, options: TopologyOptions, decodeCache: DecodeCache = noDecodeCache) {
@@ -100,21 +123,91 @@ export class Topology implements ChannelState {
   }
 
   merge(bytes: Uint8Array): MergeOutcome {
-    const same = this.records.get(authorOf(bytes));
-    if (same && bytesEqual(same.bytes, bytes)) return { kind: "known" };
-    const decoded = this.#decode(bytes);
-    if (!decoded.ok) return { kind: "refused", reason: decoded.error };
-    const record = decoded.value;
-    const known = this.records.get(record.key);
-    if (known && compareRecords(record, known) <= 0) return { kind: "known" };
-    if (!verifyRecord(this.#crypto, record)) return { kind: "refused", reason: "record-signature" };
+    return this.#enter(this.#readRecord(bytes), { kind: "refused", reason: "record-signature" });
+  }
+
+  mergePatch(bytes: Uint8Array): MergeOutcome {
+    return this.#enter(this.#readPatch(bytes), { kind: "gap", unverified: true });
+  }
+
+  screen(payload: Uint8Array, now: Millis): readonly Screened[] {
+    this.#now = now;
+    const delta = decodeTopologyDelta(payload);
+    if (!delta.ok) return [{ verdict: "forged", bytes: payload.length }];
+    const results = delta.value.records.map((bytes): Screened => {
+      if (this.#options.isMember?.(authorOf(bytes)) === false) return { verdict: "unverified", bytes: bytes.length };
+      return this.#screenOne(this.#readRecord(bytes), bytes.length, "forged");
+    });
+    let mismatched = 0;
+    for (const bytes of delta.value.patches) {
+      const isIgnored = mismatched >= unverifiedPerDeltaMax;
+      const result = this.#screenOne(
+        isIgnored ? { kind: "known" } : this.#readPatch(bytes),
+        bytes.length,
+        "mismatched",
+      );
+      if (result.verdict === "mismatched") mismatched++;
+      results.push(result);
+    }
+    return results;
+  }
+
+  #screenOne(candidate: Candidate, bytes: number, ifWrong: "forged" | "mismatched"): Screened {
+    if (candidate.kind === "delayed") return { verdict: "delayed", bytes, author: candidate.author };
+    if (candidate.kind !== "candidate") return { verdict: "unverified", bytes };
+    const { record } = candidate;
+    const earlier = this.#screened.get(record.id);
+    if (earlier !== undefined) return { verdict: earlier ? "unverified" : ifWrong, bytes };
+    if (this.#budgets.isExceeded(this.#now, record.key)) return { verdict: "delayed", bytes, author: record.key };
+    const isValid = this.#verify(record);
+    setLatest(this.#screened, record.id, isValid, screenedMax);
+    if (!isValid) return { verdict: ifWrong, bytes };
+    setLatest(this.#screenedAt, record.key, this.#now, screenedMax);
+    // A record with our own key is never stored, so each replay of it would look new.
+    return { verdict: record.key === this.#options.self ? "mismatched" : "new", bytes };
+  }
+
+  /** Checks the signature, and charges the author if it is valid. */
+  #verify(record: PeerRecord): boolean {
+    if (!verifyRecord(this.#crypto, record)) return false;
+    if (record.key !== this.#options.self)
+      this.#budgets.charge(this.#now, record.key, Math.max(signatureCost, record.bytes.length), rates.smallAuthor);
+    return true;
+  }
+
+  #enter(candidate: Candidate, ifWrong: MergeOutcome): MergeOutcome {
+    if (candidate.kind !== "candidate") return candidate;
+    const { record } = candidate;
+    const screened = this.#screened.get(record.id);
+    this.#screened.delete(record.id);
+    if (screened === undefined && this.#budgets.isExceeded(this.#now, record.key))
+      return { kind: "delayed", author: record.key };
+    if (!(screened ?? this.#verify(record))) return ifWrong;
     if (record.key === this.#options.self) return { kind: "own", record };
+    const known = this.records.has(record.key);
     const evicted = !known && this.records.size >= peersMax ? this.#evict() : undefined;
     if (!known && this.records.size >= peersMax) return { kind: "refused", reason: "peers-limit" };
     return { kind: "news", record, completed: this.#keep(record), evicted };
   }
 
-  mergePatch(bytes: Uint8Array): MergeOutcome {
+  /** Whether the author's records can be dropped without decoding them, because none of them is paid for already. */
+  #isDelayed(author: PeerKey): boolean {
+    return this.#budgets.isExceeded(this.#now, author) && this.#screenedAt.get(author) !== this.#now;
+  }
+
+  #readRecord(bytes: Uint8Array): Candidate {
+    const author = authorOf(bytes);
+    const known = this.records.get(author);
+    if (known && bytesEqual(known.bytes, bytes)) return { kind: "known" };
+    if (this.#isDelayed(author)) return { kind: "delayed", author };
+    const decoded = this.#decode(bytes);
+    if (!decoded.ok) return { kind: "refused", reason: decoded.error };
+    const record = decoded.value;
+    if (known && compareRecords(record, known) <= 0) return { kind: "known" };
+    return { kind: "candidate", record };
+  }
+
+  #readPatch(bytes: Uint8Array): Candidate {
     const decoded = decodePatch(bytes);
     if (!decoded.ok) return { kind: "refused", reason: decoded.error };
     const patch = decoded.value;
@@ -123,13 +216,11 @@ export class Topology implements ChannelState {
     if (!known) return { kind: "gap", unverified: false };
     const order = known.incarnation - patch.incarnation || known.version - patch.version;
     if (order >= 0) return { kind: "known" };
+    if (this.#isDelayed(known.key)) return { kind: "delayed", author: known.key };
     const result = patched(known, patch);
     const decodedResult = result && this.#decode(result);
     if (!decodedResult?.ok) return { kind: "gap", unverified: false };
-    const record = decodedResult.value;
-    if (!verifyRecord(this.#crypto, record)) return { kind: "gap", unverified: true };
-    if (record.key === this.#options.self) return { kind: "own", record };
-    return { kind: "news", record, completed: this.#keep(record), evicted: undefined };
+    return { kind: "candidate", record: decodedResult.value };
   }
 
   #decode(bytes: Uint8Array): Result<PeerRecord> {
@@ -150,6 +241,7 @@ export class Topology implements ChannelState {
 
   /** Notes which peers are reachable, removes the records of long unreachable peers, and returns those peers. */
   collect(now: Millis, isReached: (peer: PeerKey) => boolean): readonly PeerKey[] {
+    this.#now = now;
     this.#isReached = isReached;
     const collected: PeerKey[] = [];
     for (const [key, record] of this.records) {

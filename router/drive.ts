@@ -25,7 +25,7 @@ import type { RouterStatus } from "./status/router-status.ts";
 type Output = Exclude<RouterOutput, { readonly kind: "persist" | "reply" }>;
 type Listener<Kind> = (output: Extract<Output, { readonly kind: Kind }>) => void;
 
-export const transportKinds = ["dial", "resolve", "write", "trust", "close"] as const;
+export const transportKinds = ["dial", "resolve", "write", "trust", "reading", "close"] as const;
 
 /** The interface through which features reach the running core. The simulator implements it too. */
 export type RouterDrive = Pick<Drive<RouterStatus>, "on" | "feed" | "request" | "status">;

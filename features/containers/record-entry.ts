@@ -58,6 +58,9 @@ const entriesOfPageMax = 1_024;
  * them again whenever an address range passes to another host.
  */
 export const itemsOfHostMax = 32_768;
+/** Beyond this many addresses of an entry and dots in a name, each further one counts in full (`itemsOf`). */
+const ordinaryAddressesMax = 4;
+const ordinaryDotsMax = 7;
 /**
  * The average size that a page should have, in entries and in bytes. An entry with more bytes gets a page to itself.
  */
@@ -200,6 +203,7 @@ export const recordPages = new SharedValue({
   name: "KEY/endpoints/NUMBER",
   schema: validItems<RecordEntry>(Entry, entriesOfPageMax),
   toJson: (page) => (page.length === 0 ? undefined : page),
+  itemsOf: (page) => page.reduce((sum, entry) => sum + itemsOf(entry), 0),
   isWithin: (page, networks) => page.every(({ network }) => grantsNetwork(networks, network)),
 });
 
@@ -259,11 +263,20 @@ export function fittingPartOf(entry: RecordEntry): RecordEntry | undefined {
 }
 
 /**
- * Returns how much an entry counts against `itemsOfHostMax`. Each pair of a name and an address counts, because the DNS
- * server indexes each pair.
+ * Returns how much an entry counts against `itemsOfHostMax`. The DNS server indexes each pair of a name and an address,
+ * and each parent domain of a name. The few that an ordinary container has count for little.
  */
-export function itemsOf({ addresses, names, macs = [] }: RecordEntry): number {
-  return 1 + addresses.length + macs.length + Math.floor((names.length * addresses.length) / 16);
+export function itemsOf({ addresses, names, macs = [], floating = [] }: RecordEntry): number {
+  const ordinary = Math.min(addresses.length, ordinaryAddressesMax);
+  const pairs = Math.floor((names.length * Math.max(1, ordinary)) / 16) + names.length * (addresses.length - ordinary);
+  const deepLabels = names.reduce((sum, { name }) => sum + Math.max(0, dotsIn(name) - ordinaryDotsMax), 0);
+  return 1 + addresses.length + macs.length + floating.length + pairs + deepLabels;
+}
+
+function dotsIn(name: string): number {
+  let dots = 0;
+  for (let at = name.indexOf("."); at !== -1; at = name.indexOf(".", at + 1)) dots++;
+  return dots;
 }
 
 /**

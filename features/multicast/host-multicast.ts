@@ -23,7 +23,7 @@ import { type GroupRate, multicastView } from "./view.ts";
 
 /**
  * Limits how often this host shares its groups. Even if it shares a list of the largest size every second, it uses less
- * than half of the rate that other hosts accept (gossip/record-rates.ts).
+ * than half of the rate that other hosts accept (gossip/budgets.ts).
  */
 const sharePacing = { leastMs: 50, mostMs: 1_000, mostPerPeerMs: 10 };
 /**

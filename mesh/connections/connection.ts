@@ -11,6 +11,7 @@
  * router wakes up late, the mesh extends the deadlines by the delay, so that a host that is starved of CPU time does
  * not blame its neighbours.
  */
+
 import type { Endpoint } from "../../base/address.ts";
 import { secretsEqual } from "../../base/bytes.ts";
 import { type DialTarget, formatTarget, isTunnel } from "../../base/dial-target.ts";
@@ -40,6 +41,7 @@ import {
 import { DatagramsInFlight } from "./datagrams-in-flight.ts";
 import { FrameReader, frame } from "./framing.ts";
 import { Heartbeat } from "./heartbeat.ts";
+import { costOfControl, type NeighbourBudgets, partialReadCost } from "./neighbour-budgets.ts";
 import { secretProofOf } from "./secret-proof.ts";
 
 /** Why a connection ended: a refusal that both ends know, or a failure that this end observed. */
@@ -82,6 +84,8 @@ const handshakeMs = 10_000;
 const backlogBytesMax = 32 * 1_048_576;
 /** How long written bytes may wait for room in the kernel's send buffer before the connection is closed as `slow`. */
 const backlogMs = 30_000;
+/** The most bytes that may arrive during a pause. A connection over datagrams cannot make its peer stop sending. */
+const pausedBytesMax = 4 * 1_048_576;
 
 /**
  * The overall time limit of a dial through a proxy or a front (a reverse proxy). tunnel.ts limits each step and reports
@@ -113,6 +117,8 @@ export interface ConnectionDeps {
   readonly ownAddresses: () => readonly string[];
   /** The round trip of this host's slowest connection. */
   readonly slowestMs: () => Millis;
+  readonly budgets: NeighbourBudgets;
+  setPaused(connection: Connection, isPaused: boolean): void;
   write(connection: Connection, bytes: Uint8Array): void;
   received(now: Millis, connection: Connection, message: Received): void;
   /** Reports that the connection has ended. The callee must close the socket if it is still open. */
@@ -174,6 +180,8 @@ export class Connection {
   /** The secret that the peer proved. */
   #secret: Uint8Array | undefined;
   readonly #reader = new FrameReader();
+  /** When reading resumes. It is `never` unless the peer is over its budget. */
+  #pausedUntil: Millis = never;
   /** The start and the time limit of the current stage, until the connection is active. */
   #stageSince: Millis;
   #deadline: Millis;
@@ -293,10 +301,43 @@ export class Connection {
 
   /** Processes bytes from the socket. If a frame ends the connection, the frames after it are not read. */
   received(now: Millis, bytes: Uint8Array): void {
-    for (let next = this.#decodeNext(bytes); next; next = this.#decodeNext()) {
-      if (next.ok) this.#handle(now, next.value);
-      else this.close(now, "malformed", next.error);
+    if (this.#pausedUntil === never) {
+      this.#read(now, bytes);
+      return;
     }
+    this.#reader.push(bytes);
+    if (this.#reader.unreadBytes > pausedBytesMax) this.close(now, "slow", "the peer keeps exceeding its budget");
+  }
+
+  /** Reads the frames that have waited for the peer's budget, if the pause is over. Call it before `wake`. */
+  resumeIfDue(now: Millis): void {
+    if (now < this.#pausedUntil) return;
+    this.#pausedUntil = never;
+    this.#read(now);
+    if (this.#pausedUntil === never) this.#deps.setPaused(this, false);
+  }
+
+  /** Handles frames until none is complete, or the peer is over its budget. */
+  #read(now: Millis, arrived?: Uint8Array): void {
+    let unread = this.#reader.unreadBytes + (arrived?.length ?? 0);
+    let next = this.#decodeNext(arrived);
+    if (!next) this.#charge(now, partialReadCost);
+    while (next?.ok) {
+      const bytes = unread - this.#reader.unreadBytes;
+      unread -= bytes;
+      this.#handle(now, next.value);
+      if (next.value.kind !== "batch") this.#charge(now, costOfControl(next.value, bytes));
+      next = this.#pausedUntil === never ? this.#decodeNext() : undefined;
+    }
+    if (next) this.close(now, "malformed", next.error);
+  }
+
+  /** Charges an admitted peer, and pauses if it is over its budget. Until then the limits of handshakes apply. */
+  #charge(now: Millis, cost: number): void {
+    if (!this.remote || !this.isAdmitted) return;
+    this.#deps.budgets.charge(now, this.remote.key, cost);
+    this.#pausedUntil = this.#deps.budgets.pauseOf(now, this.remote.key) ?? never;
+    if (this.#pausedUntil !== never) this.#deps.setPaused(this, true);
   }
 
   /** Ends the connection because its socket was closed or its dial failed. */
@@ -356,10 +397,10 @@ export class Connection {
 
   wakeAt(): Millis {
     if (this.state === "ended") return never;
-    if (this.state !== "active") return Math.min(this.#deadline, this.waitsUntil);
+    if (this.state !== "active") return Math.min(this.#deadline, this.waitsUntil, this.#pausedUntil);
     return this.#backlog.bytes > backlogBytesMax
       ? 0
-      : Math.min(this.heartbeat.wakeAt(), this.#backlog.since + backlogMs);
+      : Math.min(this.heartbeat.wakeAt(), this.#backlog.since + backlogMs, this.#pausedUntil);
   }
 
   /** Sends a ping with a new sequence number, which `heartbeat.number` holds afterwards and the pong repeats. */

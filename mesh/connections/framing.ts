@@ -30,6 +30,10 @@ export type NextFrame =
 export class FrameReader {
   readonly #unread = new ByteQueue();
 
+  get unreadBytes(): number {
+    return this.#unread.length;
+  }
+
   push(bytes: Uint8Array): void {
     this.#unread.push(bytes);
   }

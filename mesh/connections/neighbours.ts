@@ -6,6 +6,7 @@
  * Bounds: handshake-limit.ts limits the unauthenticated connections, connection-limit.ts the neighbours, and tcp.ts
  * the sockets.
  */
+
 import type { Endpoint } from "../../base/address.ts";
 import type { DialTarget } from "../../base/dial-target.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -26,6 +27,7 @@ import { Fronts } from "./fronts.ts";
 import { type HandshakeLimit, HandshakeSlots } from "./handshake-limit.ts";
 import { introduce, judge } from "./introductions.ts";
 import type { OwnLaunch } from "./launch-proof.ts";
+import { NeighbourBudgets } from "./neighbour-budgets.ts";
 import type { PeerAdmission, Refusal } from "./peer-admission.ts";
 import { RollCall, rollCallHopsMax, type Suspicion } from "./roll-call.ts";
 
@@ -73,6 +75,7 @@ interface DialOptions {
 const limitWarningEveryMs: Millis = 10_000;
 
 export class Neighbours {
+  readonly budgets = new NeighbourBudgets();
   readonly #deps: NeighbourDeps;
   readonly #connectionDeps: ConnectionDeps;
   readonly #connections = new Map<ConnectionId, Connection>();
@@ -115,6 +118,10 @@ export class Neighbours {
             0,
           ),
         ),
+      budgets: this.budgets,
+      setPaused: ({ id, isTcp }, isPaused) => {
+        if (isTcp) deps.output({ kind: "reading", connection: id, isPaused });
+      },
       write: ({ id }, bytes) => deps.output({ kind: "write", connection: id, bytes }),
       received: (now, connection, message) => this.#received(now, connection, message),
       ended: (now, connection, end) => this.#ended(now, connection, end),
@@ -290,6 +297,7 @@ export class Neighbours {
     if (now < this.#earliest) return;
     if (this.#rollCall.wake(now)) for (const connection of this.#active.values()) connection.heartbeat.checkSoon(now);
     for (const connection of Array.from(this.#connections.values())) {
+      connection.resumeIfDue(now);
       if (connection.waitsUntil <= now) this.#judge(now, connection);
       else if (connection.wakeAt() <= now && connection.wake(now)) {
         this.#deps.output({ kind: "neighbour-overdue", peer: (connection.remote as RemoteIdentity).key });

@@ -32,6 +32,11 @@ export function membersChannel(meshNow: () => MemberRecords | undefined, otherKe
       if (!message) otherKeySeen();
       return message ? mesh.records.channelState.diff(message) : [];
     },
+    screen(payload, now) {
+      const records = meshNow()?.records.channelState.screen?.(payload, now) ?? [];
+      // While the recovery key is being replaced, honest hosts relay records that are signed for the other key.
+      return records.map((record) => (record.verdict === "forged" ? { ...record, verdict: "mismatched" } : record));
+    },
     refine(remote) {
       const mesh = meshNow();
       if (!mesh) return undefined;

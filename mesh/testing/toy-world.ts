@@ -165,6 +165,7 @@ export class ToyHost {
       case "lacking":
         for (const peer of this.neighbours) this.#exchange(peer);
         return;
+      case "reading":
       case "trust":
       case "credentials":
       case "neighbour-backlog":

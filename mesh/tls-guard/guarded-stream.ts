@@ -1,6 +1,7 @@
 /**
  * The stream between a TCP socket and OpenSSL. Until the mesh has authenticated the peer, the peer's bytes wait in the
- * socket for a step of a `HandshakeQueue`, and then pass a `RecordFilter`. Afterwards they pass at once and unchecked.
+ * socket for a step of a `HandshakeQueue`, and then pass a `RecordFilter`. Afterwards they pass unchecked, unless the mesh
+ * has paused the connection.
  *
  * Node cannot move a TLS session to another stream, so this stream stays in place for the life of the connection.
  */
@@ -25,6 +26,14 @@ export interface GuardDeps {
  */
 export const stepsInOrderMax = 32;
 
+/**
+ * After a peer's bytes have kept the router busy for this long, its further bytes wait for the next turn of the event
+ * loop. Node would otherwise read up to 2 MiB from one socket before it serves a DNS query.
+ */
+const turnMs = 5;
+/** The same limit in bytes, because tcp.ts collects full TLS records and processes them only at the end of the turn. */
+const turnBytes = 262_144;
+
 let nextOrder = 0;
 
 export class GuardedStream extends Duplex {
@@ -34,6 +43,10 @@ export class GuardedStream extends Duplex {
   readonly #filter = new RecordFilter();
   #queue: HandshakeQueue;
   #stepsRun = 0;
+  #isPaused = false;
+  /** The time spent on the peer's bytes since this stream last let other sockets take their turn. */
+  #busyMs = 0;
+  #bytesInTurn = 0;
   #mode: "filter" | "pass" | "discard" = "filter";
 
   constructor(socket: Socket, queue: HandshakeQueue, deps: GuardDeps) {
@@ -66,12 +79,18 @@ export class GuardedStream extends Duplex {
     if (this.#mode === "filter") this.#leaveFilter("pass");
   }
 
+  /** Leaves an authenticated peer's bytes in the socket, or goes on reading them. */
+  setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused;
+    if (!isPaused) setImmediate(() => this.#readable());
+  }
+
   /** Reads the peer's further bytes without giving them to OpenSSL. */
   discardAll(): void {
     this.#leaveFilter("discard");
   }
 
-  /** Does nothing: the mesh consumes all bytes at once, so there is no backpressure. */
+  /** Does nothing: the mesh consumes all bytes at once, and applies backpressure with `setPaused`. */
   override _read(): void {}
 
   override _writev(chunks: readonly { readonly chunk: Buffer }[], done: (error?: Error | null) => void): void {
@@ -106,10 +125,24 @@ export class GuardedStream extends Duplex {
       this.#queue.add(this.#step);
       return;
     }
+    if (this.#mode === "pass" && (this.#isPaused || this.#isTurnOver)) return;
     const bytes: Buffer | null = this.#socket.read();
     if (this.#mode === "discard") return;
+    const began = performance.now();
     this.#deliver(this.#filter.takeUnread());
     if (bytes) this.#deliver(bytes);
+    this.#busyMs += performance.now() - began;
+    this.#bytesInTurn += bytes?.length ?? 0;
+    if (!this.#isTurnOver) return;
+    setImmediate(() => {
+      this.#busyMs = 0;
+      this.#bytesInTurn = 0;
+      this.#readable();
+    });
+  }
+
+  get #isTurnOver(): boolean {
+    return this.#busyMs >= turnMs || this.#bytesInTurn >= turnBytes;
   }
 
   #readFiltered(): void {

@@ -116,6 +116,7 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions) {
       durable,
       validate: deps.validateValue,
       isUnknown: (name) => deps.kindOf !== undefined && deps.kindOf(name) === undefined,
+      itemsOf: (name, value) => deps.kindOf?.(name)?.itemsIn(value) ?? 0,
       authors: { ...authorsOf(members), confinementOf: confinements(members, deps) },
     },
     identity,
@@ -134,7 +135,7 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions) {
     ([owner, { channelState }]) => [channels[owner as keyof typeof channels], channelState] as const,
   );
   const gossip = new Gossip(
-    { crypto, random, channels: new Map(states) },
+    { crypto, random, channels: new Map(states), isMember: (peer) => members.isMember(peer) },
     { identity, unicastChannels: ["check", ...Object.values(unicastChannels)], limits: gossipDefaults },
   );
   const preparedWait = new PreparedWait(

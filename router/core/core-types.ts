@@ -34,7 +34,7 @@ export interface RouterDeps {
    */
   readonly isWithinNetworks?: (networks: readonly GrantedNetwork[], name: string, value: Uint8Array) => boolean;
   /** Returns undefined for a shared value whose kind this release does not know. If absent, all kinds are known. */
-  readonly kindOf?: (name: string) => object | undefined;
+  readonly kindOf?: (name: string) => { itemsIn(value: Uint8Array): number } | undefined;
 }
 
 /** The options of all machines, without those that `core-machines.ts` derives. Defaults live in `config.ts`. */
@@ -49,7 +49,10 @@ export interface RouterOptions
   readonly membership: Pick<MembersOptions, "found" | "join" | "password" | "unixMs">;
 }
 
-type TransportOutput = Extract<MeshOutput, { readonly kind: "dial" | "resolve" | "write" | "trust" | "close" }>;
+type TransportOutput = Extract<
+  MeshOutput,
+  { readonly kind: "dial" | "resolve" | "write" | "trust" | "reading" | "close" }
+>;
 
 export type RouterRequest =
   | IpamRequest

@@ -102,7 +102,7 @@ const outputWires: { readonly [From in MachineName]: Wires<OutputOf<From>, Route
     fenced: ["ipam", "values", "shell"],
     "fence-lifted": ["ipam", "values", "shell"],
   },
-  gossip: { send: ["mesh"], deliver: deliveryOf },
+  gossip: { send: ["mesh"], charge: ["mesh"], "over-budget": ["mesh"], deliver: deliveryOf },
   ipam: {
     mesh: ({ meshId, mode }) => [
       { to: "mesh", input: { kind: "mesh-id", meshId, mode } },

@@ -26,7 +26,7 @@ import { grants } from "../../features/subnet-routes/offers.ts";
 import { needsAdmin } from "../../gossip/shared-values.ts";
 import type { GrantedNetwork } from "../../mesh/members/terms.ts";
 
-type Kind = Pick<SharedValue<string, unknown>, "declaration" | "keyOf" | "read">;
+type Kind = Pick<SharedValue<string, unknown>, "declaration" | "keyOf" | "read" | "itemsIn">;
 
 export const kinds: readonly Kind[] = [
   recordPages,

@@ -133,6 +133,11 @@ function warningsOf(
       "resources",
       `the mesh's store of names and labels is full. ${hostLabel(namesIn(status)(status.values.crowding as PeerKey))} has the most, so hosts drop its oldest ones. Remove names there, or eject it if you do not know it`,
     );
+  for (const host of mesh.overBudget)
+    add(
+      "resources",
+      `${hostLabel(namesIn(status)(host))} sends more control messages than its budget allows, so this host delays them. Look for containers that restart in a loop there, or remove the host with weave host rm if you do not trust it`,
+    );
   if (mesh.connections.some(lacksProxyLine))
     add(
       "connections",

@@ -219,12 +219,6 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
     "contestedBy: first !== rules -> true": shortcut,
     "areSame: x.pod === y.pod && x.isCut === y.isCut && areSameItems(x.rules, y.rule… -> false": shortcut,
   },
-  "gossip/record-set.ts": {
-    "#verifyAndEnter: record.author !== this.#deps.identity.key -> true":
-      "Only decides whose records are delayed in a flood, and not which records enter.",
-    "#verifyAndEnter: this.#kind.isRateLimited?.(record.author) -> true":
-      "Only decides whose records are delayed in a flood, and not which records enter.",
-  },
   "features/dns/responder.ts": {
     "respond: query.length < headerLength -> false":
       "Only a malformed query takes this branch, and it gets no names either way.",

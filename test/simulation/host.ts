@@ -433,6 +433,7 @@ export class Host {
       case "ring-known":
       case "settings-received":
       case "settings-wanted":
+      case "reading":
       case "trust":
       case "values-changed":
         this.observer?.take(output);

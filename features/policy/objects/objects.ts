@@ -361,8 +361,9 @@ export class Objects implements Cluster {
     const addresses = [...texts].flatMap((text) => readIp(text) ?? []);
     // In a mesh, `object.addresses` has only the addresses that the pod's host owns (mesh-objects.ts), so only these
     // identify the pod as a peer.
+    const owned = new Set(object.addresses);
     const isProven = (ip: NumberedIp) =>
-      !contains(linkLocalBlock, ip) && (this.#source !== "mesh" || object.addresses.includes(ip.text));
+      !contains(linkLocalBlock, ip) && (this.#source !== "mesh" || owned.has(ip.text));
     const peerAddresses = addresses.every(isProven) ? addresses : addresses.filter(isProven);
     const isHere = here !== undefined;
     return { id: idOf(object), namespace, labels, ports, addresses, peerAddresses, isHere, ownNetworks, resolvers };
