@@ -78,8 +78,8 @@ const SettingsView = v.object({
   grants: about(v.array(GrantView), "An admin lists the approvals of all hosts. Any other host lists only its own."),
   confinements: about(v.array(v.object({ host: v.string(), by })), "For each member, the admin that set its networks."),
   accepted: about(
-    v.array(v.object({ key: v.string(), name: v.string() })),
-    "The members that were accepted with `PUT /v1/settings/accepted`.",
+    v.array(v.object({ key: v.string(), name: v.string(), implied: v.optional(v.boolean()) })),
+    "The members that were accepted with `PUT /v1/settings/accepted`. `implied`: by applying a policy, and only for policies.",
   ),
 });
 
@@ -100,7 +100,7 @@ export const settingsRoutes = {
     errors: ["NOT_AN_ADMIN"],
   },
   "PUT /v1/settings/accepted": {
-    summary: "Confirm that a member is the host to which mesh files refer by its current name",
+    summary: "Confirm that a member is the host to which policies and mesh files refer by its current name",
     request: v.object({ key, name: word }),
     answer: ChangeView,
     errors: ["NOT_AN_ADMIN", "PEER_UNKNOWN"],

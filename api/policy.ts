@@ -116,6 +116,7 @@ export const NamedEndsView = v.object({
 
 export type PolicyAppliedView = Json<typeof PolicyAppliedView>;
 export const PolicyAppliedView = v.object({
+  warnings: v.optional(about(v.array(v.string()), "The hosts that get no access until an admin approves them.")),
   applied: v.array(
     v.object({
       namespace: policyNamespace,

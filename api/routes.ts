@@ -428,6 +428,10 @@ export const routes = {
         v.array(v.unknown()),
         "NetworkPolicy, ClusterNetworkPolicy and Namespace objects of Kubernetes.",
       ),
+      approveHosts: v.optional(
+        about(v.boolean(), "Approve the members to whose names a policy gives access for the first time."),
+        true,
+      ),
       allowOutdated,
     }),
     bodyBytesMax: policyBytesMax,

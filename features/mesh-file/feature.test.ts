@@ -3,8 +3,8 @@ import { expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { SettingsOutput } from "../../gossip/survey/survey-types.ts";
+import { acceptedKeys } from "../policy/objects/accepted-keys.ts";
 import { home, laptop, office, TestMesh } from "../testing/test-mesh.ts";
-import { acceptedKeys } from "./accepted-keys.ts";
 import { MeshFileFeature } from "./feature.ts";
 import type { SettingsDeps } from "./present-settings.ts";
 

@@ -4,7 +4,7 @@ import { utf8Encode } from "../../base/bytes.ts";
 import type { SettingsOutput } from "../../gossip/survey/survey-types.ts";
 import { pageBytesMax } from "../../gossip/survey/wire.ts";
 import type { Feature } from "../feature.ts";
-import { acceptedKeys } from "./accepted-keys.ts";
+import { acceptedKeys } from "../policy/objects/accepted-keys.ts";
 import { OtherSettings } from "./other-settings.ts";
 import { ownSettings, type SettingsDeps, settingsView } from "./present-settings.ts";
 

@@ -10,12 +10,12 @@ import { approvedName, nameApprovals } from "../dns/approval.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Exposure } from "../host-access/exposure.ts";
 import type { Networks } from "../networks/host-networks.ts";
+import { acceptedKeys } from "../policy/objects/accepted-keys.ts";
 import { policyValues } from "../policy/objects/shared-values.ts";
 import { mappingText, type Publication, publishApprovals } from "../publish/ports.ts";
 import { routeApprovals, useApprovals } from "../subnet-routes/approval.ts";
 import { destinationText } from "../subnet-routes/destinations.ts";
 import type { MeshRoutes } from "../subnet-routes/mesh-routes.ts";
-import { acceptedKeys } from "./accepted-keys.ts";
 
 export interface SettingsDeps extends FeatureContext {
   readonly networks: Pick<Networks, "list" | "find" | "usedHere" | "isOfRuntime">;
@@ -92,7 +92,8 @@ export function settingsView(deps: SettingsDeps): SettingsView {
     confinements: deps.members().hosts.map(({ peer, termsBy }) => ({ host: peer, by: termsBy ?? null })),
     accepted: stored.flatMap(({ name, value }) => {
       const key = acceptedKeys.keyOf(name);
-      return key && acceptedKeys.read(value) ? { key: key.host, name: key.id } : [];
+      const acceptance = key && acceptedKeys.read(value);
+      return key && acceptance ? { key: key.host, name: key.id, ...acceptance } : [];
     }),
   };
 }

@@ -31,9 +31,10 @@ function policyHandlers(policy: HostPolicy): Pick<Handlers, PolicyRoute> {
   return {
     "GET /v1/policy": (request) => policy.status(request.policy),
     "GET /v1/policy/ends": ({ from, to }) => policy.ends(from, to),
-    "POST /v1/policy/objects": ({ manifests, allowOutdated }) => {
+    "POST /v1/policy/objects": ({ manifests, allowOutdated, approveHosts }) => {
       if (!allowOutdated) policy.refuseOutdated(manifests);
-      return policy.apply(manifests);
+      // biome-ignore lint/plugin: This is not Function.prototype.apply.
+      return policy.apply(manifests, approveHosts);
     },
     "POST /v1/policy/changes": ({ manifests, removed }) => ({
       changes: policy.changes(

@@ -33,11 +33,12 @@ import { ConnectionCheck } from "./connection-check.ts";
 import type { PolicyDomains } from "./decision.ts";
 import type { PolicyDeps } from "./deps.ts";
 import { DomainRules } from "./domain-rules.ts";
+import { HostApprovals } from "./host-approvals.ts";
 import { type Judge, judgeOf, snapshotOf } from "./judge.ts";
 import { MemberAddresses } from "./member-addresses.ts";
 import { MeshDomain } from "./mesh-domain.ts";
 import { sharedValuesOf } from "./mesh-objects.ts";
-import type { PodTag } from "./objects/objects.ts";
+import type { Objects, PodTag } from "./objects/objects.ts";
 import { podPeersOf } from "./objects/policy.ts";
 import { type ObjectsRead, readObjects } from "./objects/read-objects.ts";
 import { judgedAddresses } from "./pod-interface.ts";
@@ -85,6 +86,7 @@ export class HostPolicy {
   readonly #clusterRules: DomainRules;
   readonly #meshRules: DomainRules;
   readonly #memberAddresses: MemberAddresses;
+  readonly #approvals: HostApprovals;
   readonly #established: ReturnType<PolicyDeps["platform"]["establishedOf"]>;
   readonly #connectionCheck: ConnectionCheck;
   readonly #forgetting = new BackgroundJobs("the connections of removed containers");
@@ -92,6 +94,7 @@ export class HostPolicy {
   constructor({ isExpected, rest }: PolicyOptions, deps: PolicyDeps) {
     this.#deps = deps;
     this.#memberAddresses = new MemberAddresses(deps);
+    this.#approvals = new HostApprovals(deps);
     this.#mesh = new MeshDomain(deps, this.#memberAddresses, () => this.#cluster.hasAgent);
     this.#cluster = new ClusterDomain(deps, isExpected, this.#mesh.objects);
     this.policies = {
@@ -132,6 +135,8 @@ export class HostPolicy {
 
   async begin(): Promise<void> {
     const { endpoints, directory, kernel, revisions, watchValues } = this.#deps;
+    this.#readApprovals();
+    this.#approvals.names.watch(() => this.#readApprovals());
     // The objects are updated incrementally. Each domain advances its revision, which its controller follows.
     this.#mesh.readAll();
     this.#cluster.readStored();
@@ -183,6 +188,7 @@ export class HostPolicy {
       ...this.#cluster.warnings(),
       ...this.#meshRules.warnings(),
       ...this.#clusterRules.warnings(),
+      ...this.#approvals.warnings(domains.flatMap(({ objects }) => [...objects.policies.values()])),
       ...domains.flatMap(({ objects }) => this.#memberAddresses.unknownHostWarnings(objects.policies.values())),
     ];
   }
@@ -224,14 +230,22 @@ export class HostPolicy {
   /**
    * Shares the manifests with all hosts. Resolves when they are in force on this host, even for established
    * connections.
+   * @param approveHosts whether to approve the hosts that the policies trust for the first time
    * @throws POLICY_INVALID
    */
-  async apply(manifests: readonly unknown[]): Promise<PolicyAppliedView & { readonly changed: boolean }> {
-    this.preview(manifests);
+  async apply(
+    manifests: readonly unknown[],
+    approveHosts = true,
+  ): Promise<PolicyAppliedView & { readonly changed: boolean }> {
+    const implied = this.#impliedBy(this.preview(manifests).objects);
+    // The approvals come first, so that no connection is denied in between. An admin needs one when its role ends.
+    await this.#approvals.storeImplied(implied.filter(({ state }) => approveHosts || state === "admin"));
     const { applied, changed } = await this.#mesh.shared.apply(manifests);
     await this.#meshRules.controller.applied();
     await this.#connectionCheck.run();
-    return { ...policyAppliedView(this.#mesh.objects, applied), changed };
+    const policies = applied.flatMap((name) => this.#mesh.objects.policies.get(policyIdOf(name)) ?? []);
+    const warnings = this.#approvals.warnings(policies);
+    return { ...policyAppliedView(this.#mesh.objects, applied), ...(warnings.length > 0 && { warnings }), changed };
   }
 
   /** @throws HOSTS_OUTDATED if a member is too old to enforce one of the manifests; POLICY_INVALID */
@@ -243,6 +257,8 @@ export class HostPolicy {
   preview(manifests: readonly unknown[]): ReturnType<MeshDomain["shared"]["preview"]> {
     const previewed = this.#mesh.shared.preview(manifests);
     refuseServiceRange(previewed.applied, previewed.objects.policies, this.#deps.serviceRange);
+    const implied = new Set(this.#impliedBy(previewed.objects).map(({ name }) => name));
+    previewed.objects.setApprovedNames(this.#approvals.names.get()?.union(implied));
     return previewed;
   }
 
@@ -436,6 +452,18 @@ export class HostPolicy {
 
   async #inBoth(run: (rules: DomainRules) => Promise<void>): Promise<void> {
     await Promise.all([run(this.#clusterRules), run(this.#meshRules)]);
+  }
+
+  #impliedBy({ policies }: Objects) {
+    return this.#approvals.impliedBy(this.#mesh.objects.policies.values(), policies.values());
+  }
+
+  #readApprovals(): void {
+    for (const { objects, revision } of [this.#mesh, this.#cluster]) {
+      if (!objects.setApprovedNames(this.#approvals.names.get())) continue;
+      revision.advance();
+      this.#connectionCheck.schedule();
+    }
   }
 
   #readValues(names: Iterable<string>): void {

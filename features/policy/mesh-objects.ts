@@ -24,7 +24,6 @@ import type { FeatureContext } from "../feature.ts";
 import { type Closure, contentOf, requirementIn, withRequirement } from "../requirement.ts";
 import { hasRecordOf } from "../shared-value.ts";
 import { refusalOf } from "./kubernetes-objects.ts";
-import type { Cluster } from "./objects/cluster.ts";
 import { levelOfSpec } from "./objects/levels.ts";
 import { readManifest } from "./objects/manifest.ts";
 import { Objects } from "./objects/objects.ts";
@@ -188,7 +187,7 @@ export class MeshObjects {
     readonly applied: readonly PolicyName[];
     /** The names of the manifests' namespaces. */
     readonly namespaces: readonly string[];
-    readonly objects: Cluster;
+    readonly objects: Objects;
   } {
     const { policies, values } = sharedValuesOf(manifests);
     const objects = new Objects("mesh", this.#objects.hosts);

@@ -2,7 +2,7 @@
 
 import type { RouteView } from "../../api/announced-routes.ts";
 import { WeaveClient } from "../../api/client.ts";
-import { invalidField } from "../../api/error.ts";
+import { apiError, invalidField } from "../../api/error.ts";
 import { hostLabel } from "../../api/host-label.ts";
 import { findHost } from "../../api/host-lookup.ts";
 import type { MembersView } from "../../api/members.ts";
@@ -26,6 +26,21 @@ export async function rename(host: string, name: string, { json = false }: { rea
   print({ json }, { changed, host, name }, () =>
     changed ? `${host} is now called ${name}` : `renamed nothing: a host is called ${name} already`,
   );
+}
+
+export async function approve(host: string, options: WaitOptions): Promise<void> {
+  const client = new WeaveClient();
+  const { members } = await client.call("GET /v1/members");
+  const member = findHost(
+    host,
+    members.filter(({ state }) => state !== "ejected"),
+  );
+  if (member === undefined)
+    throw apiError("PEER_UNKNOWN", `unknown host ${host}; weave host ls lists the members`, { peer: host });
+  const { key, name, id } = member;
+  const { changed } = await client.call("PUT /v1/settings/accepted", { key, name });
+  const render = () => `the host ${id} is approved as ${name}`;
+  await printEnforced(client, options, { kinds: ["policies"] }, { changed, host: name, key }, render);
 }
 
 export async function confine(

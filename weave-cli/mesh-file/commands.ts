@@ -106,11 +106,10 @@ function noteWarnings({ warnings }: Pick<Plan, "warnings">, options: Options): v
   if (!options.json) for (const warning of warnings) note(escapeControls(`weave: warning: ${warning}`));
 }
 
-function unacceptedText({ name, key, withheld, policies }: UnacceptedHost): readonly string[] {
+function unacceptedText({ name, key, withheld }: UnacceptedHost): readonly string[] {
   return [
     `! ${name}: nobody has accepted the key of this host`,
     ...withheld.map((setting) => `    withheld: ${setting}`),
-    ...policies.map((place) => `    NOT withheld: the policy at ${place}, which matches the host by its name`),
     `  If ${name} in weave host ls is not your machine, remove it with weave host rm ${name}.`,
     `  If it is, run weave apply with --accept ${name}, or add this line to the host in the file:`,
     `    key: ${key}`,

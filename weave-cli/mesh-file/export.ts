@@ -15,7 +15,16 @@ import { cliError } from "../error.ts";
 import { commentOf } from "../policy/manifest-text.ts";
 import { checkFile } from "./check.ts";
 import { grantText, includes, isInEffect } from "./grant-steps.ts";
-import { activeMembers, type Mesh, memberWith, overlapsRange, sameName, shortName } from "./mesh.ts";
+import {
+  activeMembers,
+  lacksApproval,
+  type Mesh,
+  memberWith,
+  namesTrustedBy,
+  overlapsRange,
+  sameName,
+  shortName,
+} from "./mesh.ts";
 import { readMeshFile } from "./read.ts";
 import { isBlankNamespace } from "./shared-steps.ts";
 
@@ -60,15 +69,21 @@ export function exportOf(mesh: Mesh): Exported {
   const networks = mesh.networks.filter(
     ({ name, ofRuntime }) => name !== defaultNetworkName && (!ofRuntime || named.has(name)),
   );
+  // Applying a key approves its host, so the file must not have the key of a host that has merely taken a trusted name.
+  const trusted = new Set(mesh.policies.flatMap(namesTrustedBy));
+  const unapproved = members.filter((member) => trusted.has(member.name) && lacksApproval(mesh, member));
+  const keyOf = (member: MemberView) => (unapproved.includes(member) ? {} : { key: member.key });
   const file = withoutEmpty({
     networks: Object.fromEntries(networks.map(({ name, subnet, ipv6 }) => [name, withoutEmpty({ subnet, ipv6 })])),
-    hosts: Object.fromEntries(listed.map(({ member, fields }) => [member.name, { key: member.key, ...fields }])),
+    hosts: Object.fromEntries(listed.map(({ member, fields }) => [member.name, { ...keyOf(member), ...fields }])),
     policies: mesh.policies
       .filter((policy) => !isBlankNamespace(policy))
       .toSorted((a, b) => (a.id < b.id ? -1 : 1))
       .map(manifestOf),
   });
   const leftOut = entries.flatMap((entry) => entry.leftOut);
+  for (const { name } of unapproved)
+    leftOut.push(`${name}: its key, because no admin has run weave host approve ${name}`);
   const text = [heading, ...leftOut.map((line) => commentOf(`Left out: ${line}`)), yamlOf(file)].join("\n");
   assertValid(text, mesh);
   return { file, text, leftOut };

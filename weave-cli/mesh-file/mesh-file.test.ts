@@ -125,12 +125,17 @@ test.each([
 
 describe("a grant", () => {
   const file = (key = "") => `hosts: { vps: { ${key && `key: ${key},`} confinement: none, routes: { default: {} } } }`;
+  const allowing = (names: string) =>
+    policy(
+      `{ podSelector: {}, ingress: [{ from: [{ podSelector: { matchExpressions: [{ key: weave.host, operator: In, values: [${names}] }] } }] }] }`,
+    );
   const granted = ["change confinement none", "add approval of the route default"];
 
   test.each([
     ["no key", file(), []],
     ["the key of the removed host", file(gone), []],
     ["an acceptance of the removed host", file(), [{ key: gone, name: "vps" }]],
+    ["an acceptance that a policy has implied", file(), [{ key: vps, name: "vps", implied: true }]],
     ["an acceptance under another name", file(), [{ key: vps, name: "friend" }]],
   ])("is withheld with %s", (_, text, accepted) => {
     expect(plan(text, { accepted })).toMatchObject({ steps: [], unaccepted: [{ name: "vps", key: vps }] });
@@ -151,10 +156,10 @@ describe("a grant", () => {
   });
 
   test("of visitors waits for the key of the container's host, and a policy's host is reported as not accepted", () => {
-    const text = `hosts: { vps: {}, home: { publish: [{ ports: 80, container: web, host: vps, masquerade: true }] } }\n${policy("podSelector: { matchLabels: { weave.host: vps } }")}`;
+    const text = `hosts: { vps: {}, home: { publish: [{ ports: 80, container: web, host: vps, masquerade: true }] } }\n${allowing("vps")}`;
     expect(plan(text)).toMatchObject({
       lines: ["add policy default/db"],
-      unaccepted: [{ name: "vps", withheld: [], policies: ["f:3"] }],
+      unaccepted: [{ name: "vps", withheld: ["access by the policy at f:3"] }],
     });
     expect(plan(text, { accepted: [{ key: vps, name: "vps" }] })).toMatchObject({
       steps: { length: 2 },
@@ -163,13 +168,25 @@ describe("a grant", () => {
     });
   });
 
-  test("by a policy alone is reported for a member, and causes a warning for a free name", () => {
-    const text = policy("podSelector: { matchExpressions: [{ key: weave.host, operator: In, values: [vps, nas] }] }");
+  test("by a policy is withheld until the key is stored", () => {
+    const text = allowing("vps, nas");
     expect(plan(text)).toMatchObject({
-      unaccepted: [{ name: "vps", key: vps, policies: ["f:2"] }],
-      warnings: [expect.stringContaining("f:2: the policy names the host nas")],
+      steps: [{ call: { request: { approveHosts: false } } }],
+      unaccepted: [{ name: "vps", key: vps, withheld: ["access by the policy at f:2"] }],
     });
     expect(plan(text, {}, false, ["vps"]).unaccepted).toEqual([]);
+    for (const flags of [[], ["vps"]])
+      expect(plan(`hosts: { vps: { key: ${vps} } }\n${text}`, {}, false, flags).lines).toEqual([
+        `add acceptance of the key ${vps}`,
+        "add policy default/db",
+      ]);
+  });
+
+  test("by a policy does not reach an unapproved host through an export", () => {
+    const policies = readMeshFile("f", allowing("vps")).policies.map(({ id, content }) => ({ id, content, by: home }));
+    const present = { ...mesh, policies, others: new Map([[vps, nothing]]) };
+    expect(exportOf(present).text).not.toContain(vps);
+    expect(exportOf({ ...present, accepted: [{ key: vps, name: "vps", implied: true }] }).text).toContain(vps);
   });
 });
 

@@ -6,6 +6,9 @@ import type { MemberView } from "../../api/members.ts";
 import type { HostSettings, SettingsView } from "../../api/mesh-file.ts";
 import { parseCidr } from "../../base/address.ts";
 import { checkedName, nameFor, outsideName } from "../../features/containers/dns-name.ts";
+import { Objects } from "../../features/policy/objects/objects.ts";
+import { objectsIn } from "../../features/policy/objects/shared-values.ts";
+import { trustedNamesOf } from "../../features/policy/objects/trusted-names.ts";
 import { readPorts, type Service } from "../../features/publish/ports.ts";
 import { overlap } from "../../features/subnet-routes/destinations.ts";
 import type { ReadFile } from "./read.ts";
@@ -59,7 +62,20 @@ export function identityOf(file: ReadFile, mesh: Mesh, name: string): Identity {
 
 /** Whether `weave apply --accept` has stored the member's key with its present name. */
 export function hasAcceptance(mesh: Mesh, { key, name }: MemberView): boolean {
-  return mesh.accepted.some((accepted) => accepted.key === key && sameName(accepted.name, name));
+  return mesh.accepted.some((accepted) => accepted.key === key && sameName(accepted.name, name) && !accepted.implied);
+}
+
+/** Whether the member needs an approval before policies give access to its name. */
+export function lacksApproval(mesh: Mesh, { key, name, state, cluster }: MemberView): boolean {
+  const isAccepted = mesh.accepted.some((accepted) => accepted.key === key && sameName(accepted.name, name));
+  return !isAccepted && state !== "admin" && cluster === null;
+}
+
+/** Returns the host names to which a stored policy, or one in a file, gives access. */
+export function namesTrustedBy({ id, content }: { readonly id: string; readonly content: unknown }): readonly string[] {
+  const objects = new Objects("mesh", () => []);
+  objects.replace(objectsIn([[id, Buffer.from(JSON.stringify(content))]]).objects);
+  return [...objects.policies.values()].flatMap(trustedNamesOf);
 }
 
 /**

@@ -4,15 +4,23 @@
  */
 import type { HostSettings } from "../../api/mesh-file.ts";
 import { unacceptedGrant } from "../../api/network-limit.ts";
-import { isFields } from "../../base/json/values.ts";
 import { pushAll } from "../../base/lists.ts";
-import { hostLabel } from "../../features/policy/objects/owner-labels.ts";
 import { cliError } from "../error.ts";
 import { call } from "../plan/call.ts";
 import { discoverySteps } from "./discovery-steps.ts";
 import { grantSteps } from "./grant-steps.ts";
 import { type HostPlanning, hostSteps } from "./host-steps.ts";
-import { activeMembers, hasAcceptance, hostIn, identityOf, isOnAdmin, memberWith, sameName } from "./mesh.ts";
+import {
+  activeMembers,
+  hasAcceptance,
+  hostIn,
+  identityOf,
+  isOnAdmin,
+  lacksApproval,
+  memberWith,
+  namesTrustedBy,
+  sameName,
+} from "./mesh.ts";
 import type { ReadFile } from "./read.ts";
 import { networkSteps, policySteps } from "./shared-steps.ts";
 import { isStep, type Planning, phases, type Step, type Wait } from "./step.ts";
@@ -22,11 +30,6 @@ export interface UnacceptedHost {
   readonly key: string;
   /** The grants that the host does not get until its key is accepted. */
   readonly withheld: readonly string[];
-  /**
-   * `FILE:LINE` of each policy that names the host. Routers match `weave.host` by name, so these policies apply to
-   * whichever host has that name, even if its key is not accepted.
-   */
-  readonly policies: readonly string[];
 }
 
 export interface Plan {
@@ -42,7 +45,8 @@ export interface Plan {
  * @throws HOST_NOT_ACCEPTED if an item of `accept` is not a member that the file names
  */
 export function planOf(given: Planning, accept: readonly string[]): Plan {
-  const acceptances = acceptanceSteps(given, accept);
+  const requested = acceptanceSteps(given, [...accept, ...keysToStore(given)]);
+  const acceptances = [...new Map(requested.map((acceptance) => [acceptance.accepted.key, acceptance])).values()];
   const accepted = [...given.mesh.accepted, ...acceptances.map(({ accepted }) => accepted)];
   const planning = { ...given, mesh: { ...given.mesh, accepted } };
   const { items, unaccepted } = isOnAdmin(given.mesh)
@@ -137,12 +141,16 @@ function adminsPart(planning: Planning) {
     );
     if (identity.member.key !== mesh.self) pushAll(items, [...waitForHost(forHost), ...waitForLimit(forHost)]);
   }
+  const trusted = file.policies.map(namesTrustedBy);
   const unaccepted = namedHosts(file).flatMap((name): readonly UnacceptedHost[] => {
     const identity = identityOf(file, mesh, name);
     if (identity.member === undefined || identity.isAccepted) return [];
     const withheld = (withheldByName.get(name) ?? []).map(({ setting }) => setting);
-    const policies = policiesNaming(file, name);
-    return withheld.length + policies.length > 0 ? [{ name, key: identity.member.key, withheld, policies }] : [];
+    if (lacksApproval(mesh, identity.member))
+      for (const [at, names] of trusted.entries())
+        if (names.includes(identity.member.name))
+          withheld.push(`access by the policy at ${file.placeOf(["policies", at])}`);
+    return withheld.length > 0 ? [{ name, key: identity.member.key, withheld }] : [];
   });
   return { items, unaccepted };
 }
@@ -186,42 +194,22 @@ function warningsOf(planning: Planning): readonly string[] {
     if (!Array.isArray(confinement) || identity.member !== undefined) return [];
     return `${file.placeOf(["hosts", name, "confinement"])}: this confinement has no effect until ${identity.reason} and you apply the file again`;
   });
-  return [...outdated, ...unconfined, ...freeNameWarnings(planning)];
+  return [...outdated, ...unconfined];
 }
 
-/**
- * Warns of policies that name a host which is not a member, because any host could take that name. Such a policy is
- * still applied, because otherwise its containers would have no protection.
- */
-function freeNameWarnings({ file, mesh }: Planning): readonly string[] {
-  return namedHosts(file)
-    .filter((name) => identityOf(file, mesh, name).member === undefined)
-    .flatMap((name) =>
-      policiesNaming(file, name).map(
-        (place) => `${place}: the policy names the host ${name}, and applies to any host that has or takes this name`,
-      ),
-    );
-}
-
-/** Returns each host name that the file mentions, under `hosts` or in a policy. */
+/** Returns each host name under `hosts`, and each one to which a policy gives access. */
 function namedHosts(file: ReadFile): readonly string[] {
-  const inPolicies = hostsInPolicies(file.policies.map(({ content }) => content));
-  return [...Object.keys(file.hosts), ...inPolicies.filter((name) => hostIn(file, name) === undefined)];
+  const inPolicies = new Set(file.policies.flatMap(namesTrustedBy));
+  return [...Object.keys(file.hosts), ...[...inPolicies].filter((name) => hostIn(file, name) === undefined)];
 }
 
-/** Returns `FILE:LINE` of each policy that selects by the host's name. */
-function policiesNaming(file: ReadFile, name: string): readonly string[] {
-  return file.policies.flatMap(({ content }, at) =>
-    hostsInPolicies(content).some((selected) => sameName(selected, name)) ? file.placeOf(["policies", at]) : [],
-  );
-}
-
-/** The values of the label `weave.host` in all selectors. */
-function hostsInPolicies(value: unknown): readonly string[] {
-  if (typeof value !== "object" || value === null) return [];
-  const own = isFields(value) ? [value[hostLabel], value["key"] === hostLabel && value["values"]].flat() : [];
-  const names = own.filter((name) => typeof name === "string");
-  return [...new Set([...names, ...Object.values(value).flatMap(hostsInPolicies)])];
+/** Returns the keys in the file that the mesh must store, because routers give a policy's access only to stored keys. */
+function keysToStore({ file, mesh }: Planning): readonly string[] {
+  if (!isOnAdmin(mesh)) return [];
+  return file.policies.flatMap(namesTrustedBy).flatMap((name) => {
+    const identity = identityOf(file, mesh, name);
+    return identity.member && identity.isAccepted && lacksApproval(mesh, identity.member) ? identity.member.key : [];
+  });
 }
 
 function stepText({ host, action, setting }: Step): string {

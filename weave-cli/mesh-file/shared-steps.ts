@@ -78,7 +78,10 @@ export function policySteps({ file, mesh, prune }: Planning): readonly Step[] {
       present === undefined ? isBlankNamespace(policy) : isDeepStrictEqual(present.content, policy.content);
     return isSame ? [] : { ...policy, present, at };
   });
-  const request = call("POST /v1/policy/objects", { manifests: changed.map(({ manifest }) => manifest) });
+  const request = call("POST /v1/policy/objects", {
+    manifests: changed.map(({ manifest }) => manifest),
+    approveHosts: false,
+  });
   const added = changed.map(
     ({ id, content, present, at }): Step => ({
       phase: "add-policy",

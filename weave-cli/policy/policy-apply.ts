@@ -65,7 +65,7 @@ export async function apply(
     const request = { manifests: manifests.map(({ value }) => value) };
     const send = async () => {
       const answer = await client.call("POST /v1/policy/objects", { ...request, allowOutdated });
-      return { fields: answer, notes: idleLines(answer) };
+      return { fields: answer, notes: [...idleLines(answer), ...(answer.warnings ?? []).map((text) => `! ${text}`)] };
     };
     // In an ordinary run, the router does the refusing.
     const needs = dryRun || allowOutdated ? policyNeeds(request.manifests) : [];

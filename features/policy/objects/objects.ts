@@ -29,6 +29,7 @@ import { PodGroups } from "./pod-groups.ts";
 import type { Policy } from "./policy.ts";
 import { readPolicy } from "./read.ts";
 import { type HostAddresses, readClusterPolicy } from "./read-cluster-policy.ts";
+import { type ApprovedNames, trustedNamesOf, withApprovals } from "./trusted-names.ts";
 
 /**
  * The key that links an interface to its pod. In Kubernetes it is the `recordTag` of the pod's uid, which is stored in
@@ -63,6 +64,7 @@ export class Objects implements Cluster {
   readonly hosts: () => readonly HostAddresses[];
   /** The result of `hosts` at the last call of `followHosts`. */
   #followedHosts: readonly HostAddresses[] | undefined;
+  #approved: ApprovedNames;
   readonly #source: PodSource;
   readonly #podObjects = new Map<string, PodObject>();
   readonly #policyObjects = new Map<string, PolicyObject>();
@@ -178,6 +180,20 @@ export class Objects implements Cluster {
     this.#rereadClusterPolicies();
   }
 
+  /** Sets the host names to which rules may give access. Returns false if no policy has changed. */
+  setApprovedNames(approved: ApprovedNames): boolean {
+    const before = this.#approved;
+    if (approved === before) return false;
+    this.#approved = approved;
+    const hasChanged = (name: string) => (before?.has(name) ?? true) !== (approved?.has(name) ?? true);
+    const ids = [...this.policies].flatMap(([id, policy]) => (trustedNamesOf(policy).some(hasChanged) ? id : []));
+    const none = { namespaces: [], pods: [], policies: [] };
+    const policies = ids.flatMap((id) => this.#policyObjects.get(id) ?? []);
+    const clusterPolicies = ids.flatMap((id) => this.#clusterPolicyObjects.get(id) ?? []);
+    this.#changePolicies({ set: { ...none, policies, clusterPolicies }, removed: none });
+    return ids.length > 0;
+  }
+
   /** Whether any rule denies whole hosts, and so depends on the members' addresses. */
   get deniesHosts(): boolean {
     return [...this.#clusterPolicyObjects.keys()].some((name) => this.policies.get(name)?.deniesHosts);
@@ -213,7 +229,7 @@ export class Objects implements Cluster {
   #podNetwork() {
     const nodes = [...this.#nodes.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
     const ranges = this.podRanges.flatMap((text) => parseBlock(text) ?? []);
-    return { nodes, ranges, hosts: () => this.hosts(), seesDns: this.#source === "mesh" };
+    return { nodes, ranges, hosts: () => this.hosts(), approved: this.#approved, seesDns: this.#source === "mesh" };
   }
 
   #changePolicies({ set, removed }: PolicyChanges): readonly RefusedObject[] {
@@ -236,7 +252,8 @@ export class Objects implements Cluster {
     };
     for (const object of set.policies) {
       const id = idOf(object.metadata);
-      if (isTaken("policies", id, (tolerate) => readPolicy(object, tolerate))) this.#policyObjects.set(id, object);
+      if (isTaken("policies", id, (tolerate) => withApprovals(readPolicy(object, tolerate), this.#approved)))
+        this.#policyObjects.set(id, object);
     }
     for (const object of set.clusterPolicies ?? []) {
       const { name } = object.metadata;

@@ -17,6 +17,7 @@ import { contains, linkLocalBlock, readIp } from "./ip.ts";
 import { namesOnlyHosts, type SignedHost, selectsHost } from "./owner-labels.ts";
 import { blockPeerOf, deniedPeerOf, type Peer, type Policy, podPeerOf, protocols, type Rule } from "./policy.ts";
 import { type Selector, selectorOf, selects } from "./selector.ts";
+import { type ApprovedNames, restrictPeer } from "./trusted-names.ts";
 
 /** The limit for rules in a direction, and for a rule's peers, networks and protocols. */
 const itemsMax = 25;
@@ -133,6 +134,7 @@ interface PodNetwork {
   readonly seesDns?: boolean;
   /** Returns the mesh's members with their addresses. It is called only for a rule that denies whole hosts. */
   readonly hosts?: () => readonly HostAddresses[];
+  readonly approved?: ApprovedNames;
 }
 
 /**
@@ -180,7 +182,8 @@ export function readClusterPolicy(
             "domain names are not supported in a cluster, because pods do not ask weave's DNS server. Use networks",
           ),
         );
-      else if (rule) return withStrangers({ ...place, ...ruleOf(rule, network?.nodes ?? [], hosts) }, network);
+      else if (rule)
+        return withStrangers({ ...place, ...ruleOf(rule, network?.nodes ?? [], hosts, network?.approved) }, network);
       return isFields(value) && value["action"] === "Accept"
         ? { ...place, action: "Accept", peers: [], ports: undefined }
         : { ...place, action: "Deny", peers: undefined, ports: undefined };
@@ -196,10 +199,11 @@ function ruleOf(
   rule: v.InferOutput<(typeof Rules)[keyof typeof Rules]>,
   nodes: PodNetwork["nodes"],
   hosts: () => readonly HostAddresses[],
+  approved: ApprovedNames,
 ) {
   const { name, action, protocols: ports } = rule;
   const given = "from" in rule ? rule.from : rule.to;
-  const read = given.flatMap((peer) => peersOf(peer, nodes));
+  const read = given.flatMap((peer) => peersOf(peer, nodes)).map((peer) => restrictPeer(action, peer, approved));
   const peers =
     action === "Deny" ? [...read.map(deniedPeerOf), ...read.flatMap((peer) => wholeHostsOf(peer, hosts))] : read;
   if (action === "Deny" && given.some(({ kind }) => kind !== "networks")) peers.push(linkLocal);

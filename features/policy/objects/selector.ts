@@ -11,6 +11,8 @@ export interface Selector {
   readonly text: string;
   /** Whether `In` and `NotIn` hold for a hidden value. They do only in a Deny rule, so that every rule fails closed. */
   readonly matchesHidden?: true;
+  /** Values that count as unlisted in the requirements with this key and operator (`trusted-names.ts`). */
+  readonly ignored?: Requirement;
 }
 
 interface Requirement {
@@ -28,8 +30,8 @@ export function selectorOf({ matchLabels = {}, matchExpressions = [] }: LabelSel
   return { requirements, text: text.sort().join() };
 }
 
-export function selects({ requirements, matchesHidden }: Selector, labels: Labels): boolean {
-  return requirements.every((requirement) => holds(requirement, labels) ?? matchesHidden === true);
+export function selects({ requirements, matchesHidden, ignored }: Selector, labels: Labels): boolean {
+  return requirements.every((requirement) => holds(requirement, labels, ignored) ?? matchesHidden === true);
 }
 
 /** Lists the labels that a selector requires, as `key=value`. The placeholder `VALUE` stands for any value. */
@@ -40,8 +42,10 @@ export function requiredLabels({ requirements }: Selector): readonly string[] {
 }
 
 /** Returns undefined if the result depends on a hidden value. */
-function holds({ key, operator, values }: Requirement, labels: Labels): boolean | undefined {
+function holds({ key, operator, values }: Requirement, labels: Labels, ignored?: Requirement): boolean | undefined {
   const value = Object.hasOwn(labels, key) ? labels[key] : undefined;
+  if (ignored?.key === key && ignored.operator === operator && value !== undefined && ignored.values.has(value))
+    return operator === "NotIn";
   switch (operator) {
     case "In":
       return value === hiddenValue ? undefined : value !== undefined && values.has(value);

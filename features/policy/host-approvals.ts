@@ -1,0 +1,87 @@
+/**
+ * Ties the host names in policies to keys, so that a newcomer inherits no access by taking a name
+ * (features/policy/README.md#names-of-hosts).
+ */
+import { isDeepStrictEqual } from "node:util";
+import { derived, type Input } from "../../base/input.ts";
+import { abridged } from "../../base/lists.ts";
+import type { HostStatus } from "../../mesh/members/members-types.ts";
+import type { FeatureContext } from "../feature.ts";
+import type { SharingDeps } from "../shared-value.ts";
+import { acceptedKeys } from "./objects/accepted-keys.ts";
+import type { Policy } from "./objects/policy.ts";
+import { type ApprovedNames, trustedNamesOf } from "./objects/trusted-names.ts";
+
+type Deps = SharingDeps & Pick<FeatureContext, "members" | "revisions">;
+
+export class HostApprovals {
+  /** A name that two members share after a partition counts only if both are approved. */
+  readonly names: Input<ApprovedNames>;
+  readonly #deps: Deps;
+  readonly #accepted: ReturnType<typeof acceptedKeys.on>;
+  /** The current members by name, and whether they have joined by invitation. */
+  readonly #mesh: Input<{ readonly holders: ReadonlyMap<string, readonly HostStatus[]>; readonly invites: boolean }>;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+    this.#accepted = acceptedKeys.on(deps);
+    this.#mesh = derived({ members: deps.revisions.members }, () => {
+      const { hosts, admission } = deps.members();
+      const members = hosts.filter(({ state }) => state !== "ejected");
+      return { holders: Map.groupBy(members, ({ name }) => name), invites: admission === "invitation" };
+    });
+    this.names = derived(
+      { mesh: this.#mesh, accepted: this.#accepted.entries },
+      ({ mesh: { holders, invites } }) => {
+        // With a password, any host could make itself an admin and approve itself.
+        if (!invites) return undefined;
+        const approved = [...holders].filter(([, hosts]) => hosts.every((host) => this.#isApproved(host)));
+        return new Set(approved.map(([name]) => name));
+      },
+      isDeepStrictEqual,
+    );
+  }
+
+  /**
+   * Returns the members that an admin approves by replacing the policies `before` with `after`: the sole holders of
+   * names that no policy has trusted so far, and that were never approved for any key. O(shared values).
+   */
+  impliedBy(before: Iterable<Policy>, after: Iterable<Policy>): readonly HostStatus[] {
+    const added = new Set([...after].flatMap(trustedNamesOf)).difference(new Set([...before].flatMap(trustedNamesOf)));
+    if (added.size === 0) return [];
+    // This includes the void values of removed hosts.
+    const used = new Set(Array.from(this.#deps.values.all(), ([name]) => acceptedKeys.keyOf(name)?.id));
+    return [...added].flatMap((name) => {
+      const holders = this.#mesh.get().holders.get(name) ?? [];
+      return holders.length === 1 && !used.has(name.toLowerCase()) ? holders : [];
+    });
+  }
+
+  /** Stores the approvals that `impliedBy` has found. @throws NOT_AN_ADMIN, SHARED_VALUES_FULL */
+  async storeImplied(hosts: readonly HostStatus[]): Promise<void> {
+    for (const host of hosts) await this.#accepted.set(keyOf(host), { implied: true });
+  }
+
+  /** Returns a warning for each member whose name the policies trust, and that lacks an approval. */
+  warnings(policies: readonly Policy[]): readonly string[] {
+    const mentions = policies.flatMap((policy) => trustedNamesOf(policy).map((name) => ({ name, id: policy.id })));
+    return [...Map.groupBy(mentions, ({ name }) => name)].flatMap(([name, mentioning]) => {
+      const holders = this.#mesh.get().holders.get(name);
+      if (holders === undefined || (this.names.get()?.has(name) ?? true)) return [];
+      const ids = mentioning.map(({ id }) => id);
+      const problem = `the host ${name} gets no access by its name from ${abridged(ids, 3)}`;
+      return holders.length > 1
+        ? `${problem}, because several hosts have that name. Run weave host rename on an admin`
+        : `${problem}, because no admin has approved it. If it is your machine, run on an admin: weave host approve ${name}`;
+    });
+  }
+
+  /** A dedicated node needs no approval, because its containers have the label `weave.host` only on the node itself. */
+  #isApproved(host: HostStatus): boolean {
+    return host.state === "admin" || host.terms.cluster !== undefined || this.#accepted.get(keyOf(host)) !== undefined;
+  }
+}
+
+function keyOf({ peer, name }: HostStatus) {
+  return { host: peer, id: name.toLowerCase() };
+}
