@@ -16,6 +16,8 @@ export interface PrepareRequest {
    * for this many seconds. Undefined for permanent workers.
    */
   readonly ephemeralSeconds: number | undefined;
+  /** The names of the networks to which workers are confined. If it is empty, they may use all networks. */
+  readonly networks: readonly string[];
 }
 
 /** The text with which the content of a prepared admin's file begins. */

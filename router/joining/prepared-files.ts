@@ -11,8 +11,9 @@ import { realCrypto, systemRandom } from "../../crypto/primitives.ts";
 import { placeFile } from "../../host/files/place-file.ts";
 import { isHostName } from "../../mesh/members/host-name.ts";
 import { formatToken, parseToken, tokenAddressesMax } from "../../mesh/members/invitation.ts";
-import { noTerms } from "../../mesh/members/terms.ts";
+import { fitsRecord } from "../../mesh/members/terms.ts";
 import { formatPreparedAdmin, type PreparedAdmin, prepareMesh } from "./prepared-mesh.ts";
+import { planNetworks } from "./prepared-networks.ts";
 
 /** The smallest range is a /24, which gives each of 8 admins a share of 32 addresses. */
 const prefixLengthMax = 24;
@@ -27,7 +28,10 @@ export function writePreparedFiles(request: PrepareRequest): void {
       "ipalloc-range",
       `--ipalloc-range ${request.range} is not valid. Use a network from /8 to /${prefixLengthMax}, such as 10.32.0.0/13`,
     );
-  const workers = { uses, expires, terms: { ...noTerms, ephemeralSeconds } };
+  const networks = request.networks.length > 0 ? planNetworks(request.networks, range) : undefined;
+  const workers = { uses, expires, terms: { networks, ephemeralSeconds } };
+  if (!fitsRecord(workers.terms))
+    throw invalidField("network", "a host's record has no room for so many networks. Name fewer, or use shorter names");
   const mesh = prepareMesh(realCrypto, systemRandom, { admins, range, workers, unixMs: Date.now() });
   const token = formatToken(mesh.token);
   if (!parseToken(token))

@@ -28,6 +28,7 @@ import { Members } from "../../mesh/members/members.ts";
 import { preparedWaitWrite } from "../../mesh/members/prepared-wait.ts";
 import { newRecoveryPhrase } from "../../mesh/members/recovery-phrase.ts";
 import { appointmentOf, type Invitation } from "../../mesh/members/statement.ts";
+import { declarationWrites } from "./prepared-networks.ts";
 
 export interface MeshPlan {
   /** The mesh's admins, at least one. `address` has the form `host[:port]`. */
@@ -106,10 +107,12 @@ export function firstStoreOf(crypto: Crypto, admin: PreparedAdmin): readonly Dur
   if (!genesis.ok || memberChanges.refused.length > 0 || !mesh.membership.isAdmin(identity.key)) return undefined;
   const { added, writes } = emptyRing(crypto, identity, genesis.value, mesh).merge(admin.ringRecords);
   if (added.length !== mesh.membership.admins().length) return undefined;
+  const networks = mesh.membership.invitations().flatMap(({ terms }) => terms.networks ?? []);
   return [
     ...mesh.writesReplacing(undefined),
     { key: genesisKey, value: admin.genesis },
     ...writes,
+    ...declarationWrites(crypto, identity, networks),
     preparedWaitWrite(1_000 * admin.preparedAt),
   ];
 }

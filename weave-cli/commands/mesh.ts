@@ -98,6 +98,7 @@ export function addCommands(program: Command): void {
       ["prepare mesh a.example.com b.example.com", "the admins a and b"],
       ["prepare mesh east=203.0.113.1 west=203.0.113.2", ""],
       ["prepare --uses 20 --ephemeral 30m mesh a.example.com", "for up to 20 short-lived workers at a time"],
+      ["prepare --network jobs mesh a.example.com", "for workers that may use only the network jobs"],
     ],
   })
     .option("--uses <COUNT>", "number of workers that the token admits", "20")
@@ -105,6 +106,11 @@ export function addCommands(program: Command): void {
     .option(
       "--ephemeral <TIME>",
       "let a worker leave at power-off, and eject one that is gone for TIME; the token then admits another one",
+    )
+    .option(
+      "--network <NETWORK>",
+      "create this network, and confine the workers to it; the default network is named weave; repeatable",
+      repeated,
     )
     .option("--ipalloc-range <CIDR>", "range of the containers' addresses", defaultRange)
     .action(lazily(async () => (await import("../membership/prepare.ts")).prepare));

@@ -16,6 +16,7 @@ export interface PrepareOptions extends OutputOptions {
   /** How long the workers' token is valid, such as `30d`. `ephemeral` is a duration in the same form. */
   readonly expires: string;
   readonly ephemeral?: string;
+  readonly network?: readonly string[];
   readonly ipallocRange: string;
 }
 
@@ -32,6 +33,7 @@ export async function prepare(directory: string, admins: readonly string[], opti
     uses: usesOf(options.uses),
     expires: Math.floor(Date.now() / 1_000) + secondsOf(options.expires, "expires"),
     ephemeralSeconds: options.ephemeral === undefined ? undefined : secondsOf(options.ephemeral, "ephemeral"),
+    networks: [...new Set(options.network)],
   };
   await offline(["prepare"], JSON.stringify(request));
   const files = preparedFiles(directory);
@@ -45,13 +47,15 @@ export async function prepare(directory: string, admins: readonly string[], opti
       uses: request.uses,
       expires: new Date(1_000 * request.expires).toISOString(),
       ephemeralSeconds: request.ephemeralSeconds ?? null,
+      networks: request.networks.length > 0 ? request.networks : null,
     },
   };
   print(options, result, ({ admins: prepared, workers, phraseFile }) => {
     const count = `${workers.uses} workers${workers.ephemeralSeconds === null ? "" : " at a time"}`;
+    const confinement = workers.networks === null ? "" : `, confined to ${workers.networks.join(", ")}`;
     const rows = [
       ...prepared.map(({ file, name, address }) => [file, `the admin ${name}, at ${address}`]),
-      [workers.file, `${count}, for ${options.expires}`],
+      [workers.file, `${count}, for ${options.expires}${confinement}`],
       [phraseFile, "no machine: write it down, and delete the file"],
     ];
     return `${table([["FILE", "FOR"], ...rows])}

@@ -3,10 +3,10 @@
 import { chmodSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { afterAll, expect, test } from "vitest";
-import { meshLab } from "../support/mesh-lab.ts";
+import { containerLab } from "../support/container-lab.ts";
 import { eventually, failure, stepsOn, underlayOf } from "../support/steps.ts";
 
-const lab = meshLab({ hosts: 3, bare: {} });
+const lab = containerLab({ hosts: 3, bare: {} });
 const { weave, tries, sh, statusOf, membersOn, replaceState } = stepsOn(lab);
 const token = "/etc/weave/token";
 const scratch = mkdtempSync(`${tmpdir()}/prepared`);
@@ -27,7 +27,7 @@ async function join(host: string): Promise<string> {
 }
 
 test("a user without root or a router prepares a mesh, and no secret is printed or overwritten", async () => {
-  const command = `${asNobody} weave prepare --json ${folder} ${admins.join(" ")}`;
+  const command = `${asNobody} weave prepare --network jobs --json ${folder} ${admins.join(" ")}`;
   chmodSync(scratch, 0o777);
   const output = await sh("h3", command);
   expect(JSON.parse(output)).toMatchObject({ admins: [{ name: "h1" }, { name: "h2" }], workers: { uses: 20 } });
@@ -54,6 +54,16 @@ test("an admin waits at its first start, and the hosts form one mesh", async () 
   expect(await sh("h2", "ls /etc/weave /var/lib/weave")).not.toMatch(/token|recovery-phrase/);
 });
 
+test("a worker reaches an admin's container on the prepared network, and cannot use another network", async () => {
+  const [server, hidden] = [await lab.attach("h2", "--network jobs"), await lab.attach("h2", "--network weave")];
+  const worker = await lab.attach("h3", "--network jobs");
+  await Promise.all([lab.reaches(worker, server.address), lab.reaches("h1", hidden.address)]);
+  for (const sender of [worker, "h3"]) expect(await lab.pings(sender, hidden.address)).toBe(false);
+  await expect(lab.attach("h3", "--network weave")).rejects.toThrow("cannot use network weave");
+  expect(await tries("h3", "prepare", "--network=a/b", `${folder}2`, ...admins)).toMatchObject(failure(2, "a/b"));
+  await weave("h1", "network", "create", "later");
+});
+
 test("the report of a prepared admin does not have its private key", async () => {
   const report = await weave("h2", "report", "--json");
   expect(report).not.toMatch(/seed\\?"/);
@@ -73,4 +83,7 @@ test("the first admin is created again: it waits for a host that is off, and kee
   await awaitReady("h1");
   expect(await statusOf("h1")).toMatchObject({ router: { id: router.id }, ipam: { meshId: ipam.meshId } });
   expect(await invitationsOn("h1")).toEqual([]);
+  // The prepared declaration has not replaced the one that the former machine signed.
+  await lab.settled("h1", "h2");
+  expect((await lab.client("h1").call("GET /v1/networks")).map(({ name }) => name)).toEqual(["weave", "jobs", "later"]);
 });
