@@ -214,3 +214,10 @@ export const VouchRequest = v.object({
   token: about(word, "From `weave invite --cluster NAME`."),
   ejects: v.optional(about(v.boolean(), "Ask for the node's ejection, and not for its admission."), false),
 });
+
+export const ConfinementGap = v.object({
+  feature: about(v.string(), "The setting that weakens confinement, with its host."),
+  hosts: about(v.array(v.string()), "The confined hosts and invitations that it concerns."),
+  effect: about(v.string(), "What such a host can do, and how to prevent that."),
+});
+export type ConfinementGap = Json<typeof ConfinementGap>;

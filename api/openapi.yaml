@@ -731,6 +731,29 @@ paths:
         default:
           description: Failure, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS, HOST_NAME_TAKEN, ADMIN_FULL
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/confinement/gaps:
+    get:
+      summary: List the settings that weaken the confinement of hosts
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    feature: {type: string, description: "The setting that weakens confinement, with its host."}
+                    hosts:
+                      type: array
+                      items: {type: string}
+                      description: The confined hosts and invitations that it concerns.
+                    effect: {type: string, description: "What such a host can do, and how to prevent that."}
+                  required: [feature, hosts, effect]
+        default:
+          description: Failure
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/confine:
     post:
       summary: Change the networks that a member may use
@@ -4855,9 +4878,10 @@ paths:
                     type: array
                     items:
                       type: object
-                      properties: {key: {type: string}, name: {type: string}}
+                      properties: {key: {type: string}, name: {type: string}, implied: {type: boolean}}
                       required: [key, name]
-                    description: The members that were accepted with `PUT /v1/settings/accepted`.
+                    description: "The members that were accepted with `PUT /v1/settings/accepted`. `implied`: by applying a policy, and only
+                      for policies."
                 required: [self, range, domain, own, networks, policies, grants, confinements, accepted]
         default:
           description: Failure
@@ -4944,7 +4968,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/settings/accepted:
     put:
-      summary: Confirm that a member is the host to which mesh files refer by its current name
+      summary: Confirm that a member is the host to which policies and mesh files refer by its current name
       requestBody:
         required: true
         content:
@@ -5255,6 +5279,10 @@ paths:
                   type: array
                   items: {}
                   description: NetworkPolicy, ClusterNetworkPolicy and Namespace objects of Kubernetes.
+                approveHosts:
+                  type: boolean
+                  description: Approve the members to whose names a policy gives access for the first time.
+                  default: true
                 allowOutdated:
                   type: boolean
                   description: Make the change even if members are below the feature level that it needs. Those hosts then block all
@@ -5269,6 +5297,10 @@ paths:
               schema:
                 type: object
                 properties:
+                  warnings:
+                    type: array
+                    items: {type: string}
+                    description: The hosts that get no access until an admin approves them.
                   applied:
                     type: array
                     items:
@@ -7680,6 +7712,10 @@ components:
     PolicyAppliedView:
       type: object
       properties:
+        warnings:
+          type: array
+          items: {type: string}
+          description: The hosts that get no access until an admin approves them.
         applied:
           type: array
           items:

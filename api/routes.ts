@@ -38,6 +38,7 @@ import { LaunchOrders } from "./launch-orders.ts";
 import {
   AcceptRequest,
   AdmitRequest,
+  ConfinementGap,
   ConfineRequest,
   EjectRequest,
   InvitedView,
@@ -237,6 +238,10 @@ export const routes = {
     request: RenameRequest,
     answer: ChangeView,
     errors: ["NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS", "HOST_NAME_TAKEN", "ADMIN_FULL"],
+  },
+  "GET /v1/confinement/gaps": {
+    summary: "List the settings that weaken the confinement of hosts",
+    answer: v.array(ConfinementGap),
   },
   "POST /v1/members/confine": {
     summary: "Change the networks that a member may use",

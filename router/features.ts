@@ -20,6 +20,7 @@ import { allowlistsContribution } from "../features/allowlists/decision.ts";
 import { HostAllowlists } from "../features/allowlists/feature.ts";
 import { NodeRole } from "../features/cluster/feature.ts";
 import { intrudersFeature } from "../features/cluster/intruders.ts";
+import { confinementFeature } from "../features/confinement/feature.ts";
 import { allowlistOf } from "../features/containers/allowlist.ts";
 import { Containers } from "../features/containers/containers.ts";
 import { containersContribution } from "../features/containers/decision.ts";
@@ -504,6 +505,12 @@ export function featuresOf(
     reversePathFeature(context, networks, platform.networks),
     hostNameFeature(context, config),
     limitReportFeature(context),
+    confinementFeature({
+      ...context,
+      directory,
+      index: names.server.index,
+      trustsUnderlay: config.fastPath.kind === "trusted",
+    }),
     routes,
     sources,
     // This feature ends the host's role as a Kubernetes node if that was revoked while no router ran. That changes

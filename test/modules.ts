@@ -257,6 +257,10 @@ export const modules: Readonly<Record<string, Module>> = {
     job: "one address for all replicas of a name, translated inside each client",
     imports: ["features/containers", "features/dns"],
   },
+  "features/confinement": {
+    job: "reports the settings that weaken the confinement of hosts",
+    imports: ["features/containers", "features/dns", "features/lan", "features/networks", "features/subnet-routes"],
+  },
   "features/sources": {
     job: "which source addresses can come from the mesh",
     imports: ["features/containers", "features/publish", "features/subnet-routes"],

@@ -6,6 +6,7 @@
 import type { RestrictionKind } from "../../base/restriction-kinds.ts";
 import { intruderReports } from "../../features/cluster/intruders.ts";
 import { roleApprovals, roleRequests } from "../../features/cluster/node-roles.ts";
+import { trustedUnderlays } from "../../features/confinement/feature.ts";
 import { recordPages } from "../../features/containers/record-entry.ts";
 import { nameApprovals } from "../../features/dns/approval.ts";
 import { hostAddresses } from "../../features/host-addresses/statements.ts";
@@ -37,6 +38,7 @@ export const kinds: readonly Kind[] = [
   memberships,
   declarations,
   networkLimits,
+  trustedUnderlays,
   ...policyValues,
   clusterSelectedLabels,
   announcements,

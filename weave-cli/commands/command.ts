@@ -54,6 +54,12 @@ export function lazily<Words extends unknown[]>(load: () => Promise<(...words: W
   return async (...words: Words) => void (await (await load())(...words));
 }
 
+/** Wraps the action of a command that confines hosts, or that turns on a feature which weakens confinement. */
+export function checkingConfinement<Words extends unknown[]>(action: (...words: Words) => Promise<void>) {
+  // biome-ignore lint/plugin: These are the arguments of the call to this function.
+  return async (...words: Words) => (await import("../confinement-gaps.ts")).warnOfNewGaps(() => action(...words));
+}
+
 /** Parses an option that may be given several times, with one value each. */
 export function repeated(value: string, before: readonly string[] = []): readonly string[] {
   return [...before, value];

@@ -1,7 +1,7 @@
 /** `weave host ...`. */
 
 import { type Command, Option } from "commander";
-import { allowOutdatedOption, command, lazily } from "./command.ts";
+import { allowOutdatedOption, checkingConfinement, command, lazily } from "./command.ts";
 import { withWaitOptions } from "./wait-options.ts";
 
 export function addCommands(program: Command): void {
@@ -56,7 +56,7 @@ export function addCommands(program: Command): void {
   )
     .option("--undo", "let the host use all networks")
     .addOption(allowOutdatedOption())
-    .action(lazily(async () => (await import("../membership/host.ts")).confine));
+    .action(checkingConfinement(lazily(async () => (await import("../membership/host.ts")).confine)));
 
   command(host, {
     usage: "accept [networks...]",

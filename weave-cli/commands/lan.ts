@@ -1,6 +1,6 @@
 /** Commands that connect a LAN to the mesh. */
 import type { Command } from "commander";
-import { command, lazily } from "./command.ts";
+import { checkingConfinement, command, lazily } from "./command.ts";
 
 export function addCommands(program: Command): void {
   const lan = command(program, {
@@ -42,7 +42,7 @@ export function addCommands(program: Command): void {
   })
     .option("--network <NAME>", "the network (default: weave)")
     .option("--share-dhcp", "let DHCP, DHCPv6 and router advertisements pass this port")
-    .action(lazily(async () => (await import("../networks/lan.ts")).add));
+    .action(checkingConfinement(lazily(async () => (await import("../networks/lan.ts")).add)));
 
   command(lan, {
     usage: "rm <port>",

@@ -1,7 +1,7 @@
 /** `weave apply`, `weave diff` and `weave export`. */
 
 import type { Command } from "commander";
-import { allowOutdatedOption, command, lazily, repeated } from "./command.ts";
+import { allowOutdatedOption, checkingConfinement, command, lazily, repeated } from "./command.ts";
 import { withWaitOptions } from "./wait-options.ts";
 
 const load = () => import("../mesh-file/commands.ts");
@@ -32,7 +32,7 @@ export function addCommands(program: Command): void {
         ],
       }),
     ),
-  ).action(lazily(async () => (await load()).apply));
+  ).action(checkingConfinement(lazily(async () => (await load()).apply)));
 
   withOptions(
     command(program, {

@@ -2,7 +2,7 @@
 
 import { type Command, Option } from "commander";
 import { defaultInvitation, defaultRange, usesMax } from "../../api/defaults.ts";
-import { allowOutdatedOption, command, lazily, repeated } from "./command.ts";
+import { allowOutdatedOption, checkingConfinement, command, lazily, repeated } from "./command.ts";
 import { addLaunchFlags } from "./launch-flags.ts";
 import { withWaitOptions } from "./wait-options.ts";
 
@@ -20,7 +20,7 @@ export function addCommands(program: Command): void {
     ],
   });
   addLaunchFlags(launch, ["name", "ipalloc-range", "port", "password-file", "open", "foreground"]).action(
-    lazily(async () => (await import("../launch/launch.ts")).launch),
+    checkingConfinement(lazily(async () => (await import("../launch/launch.ts")).launch)),
   );
 
   const join = command(program, {
@@ -33,8 +33,10 @@ export function addCommands(program: Command): void {
       ["join --name office /etc/weave/token", "other users of this host cannot see the token"],
     ],
   });
-  addLaunchFlags(join, ["name"]).action(async (token: string, peers: string[], options: Record<string, unknown>) =>
-    (await import("../launch/launch.ts")).launch(peers, { ...options, join: token }),
+  addLaunchFlags(join, ["name"]).action(
+    checkingConfinement(async (token: string, peers: string[], options: Record<string, unknown>) =>
+      (await import("../launch/launch.ts")).launch(peers, { ...options, join: token }),
+    ),
   );
 
   withWaitOptions(
@@ -87,7 +89,7 @@ export function addCommands(program: Command): void {
     .option("--connect <ADDRESS>", "connect to the new host at this address, because it cannot reach a member")
     .option("--cancel <ID>", "cancel an invitation instead")
     .addOption(allowOutdatedOption())
-    .action(lazily(async () => (await import("../membership/members.ts")).invite));
+    .action(checkingConfinement(lazily(async () => (await import("../membership/members.ts")).invite)));
 
   command(program, {
     usage: "prepare <directory> <admins...>",
@@ -154,7 +156,7 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--default", "return the named options to their defaults, or remove options of a newer release")
-    .action(lazily(async () => (await import("../launch/set.ts")).set));
+    .action(checkingConfinement(lazily(async () => (await import("../launch/set.ts")).set)));
 
   command(program, {
     usage: "stop",

@@ -1,7 +1,7 @@
 /** `weave route ...`. */
 
 import type { Command } from "commander";
-import { command, lazily, repeated } from "./command.ts";
+import { checkingConfinement, command, lazily, repeated } from "./command.ts";
 import { withWaitOptions } from "./wait-options.ts";
 
 export function addCommands(program: Command): void {
@@ -28,7 +28,7 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--two-way", "do not masquerade, and let machines of the network connect to containers")
-    .action(lazily(async () => (await import("../networks/route.ts")).add));
+    .action(checkingConfinement(lazily(async () => (await import("../networks/route.ts")).add)));
 
   command(route, {
     usage: "rm <network>",
@@ -67,7 +67,7 @@ export function addCommands(program: Command): void {
   })
     .option("--use", "let a confined host use the route, and not be its gateway")
     .option("--name <NAME=ADDRESS>", "name a machine of the network; repeatable", repeated)
-    .action(lazily(async () => (await import("../networks/route.ts")).approve));
+    .action(checkingConfinement(lazily(async () => (await import("../networks/route.ts")).approve)));
 
   command(route, {
     usage: "accept <network>",
