@@ -1,3 +1,4 @@
+/** Which confined hosts each feature concerns. */
 import { expect, test } from "vitest";
 import { gapsOf, type MeshFacts } from "./gaps.ts";
 

@@ -12,7 +12,8 @@ import { Objects } from "./objects/objects.ts";
 import { withOwner } from "./objects/owner-labels.ts";
 import type { Pod } from "./objects/pod.ts";
 import { blockPeerOf, deniedPeerOf, podPeerOf, selectsPod } from "./objects/policy.ts";
-import { selectorOf } from "./objects/selector.ts";
+import { selectorOf, selects } from "./objects/selector.ts";
+import { restrictPeer } from "./objects/trusted-names.ts";
 import { belongsTo, OtherDomains } from "./other-domains.ts";
 import { policyDomainOf } from "./policy-domain.ts";
 
@@ -429,4 +430,36 @@ test.each([
 test("a cluster meets another policy domain in a pod of another cluster", () => {
   const pod = { ...entryOf(ofNode), isPod: true };
   expect(["red", "blue"].map((cluster) => readers(cluster, [pod]).others.hasMet)).toEqual([false, true]);
+});
+
+testVariants(
+  "a host name without approval gives no access, and still takes access away",
+  (facts: { rule: string; approved: readonly string[] | undefined; host: string }) => {
+    const [action, operator] = facts.rule.split(" ") as ["Accept" | "Deny" | "Pass", "In" | "NotIn"];
+    const matchExpressions = [{ key: "weave.host", operator, values: ["home", "office"] }];
+    const peer = podPeerOf("shop", selectorOf({ matchExpressions }));
+    const restricted = restrictPeer(action, peer, facts.approved && new Set(facts.approved));
+    return restricted.kind === "pods" && selects(restricted.pods, { "weave.host": facts.host });
+  },
+  { rule: "Accept In", approved: ["home"], host: "office" },
+  false,
+  [
+    ["approved", ["office"], true],
+    ["approved", undefined, true],
+    ["host", "home", true],
+    ["rule", "Pass In", false],
+    ["rule", "Accept NotIn", false],
+    ["rule", "Deny In", true],
+    ["rule", "Deny NotIn", true],
+  ],
+);
+
+test("an unapproved name still counts for other labels and operators", () => {
+  const ignored = { key: "weave.host", operator: "NotIn", values: new Set(["office"]) } as const;
+  const holds = (key: string, operator: "In" | "NotIn") =>
+    selects(
+      { ...selectorOf({ matchExpressions: [{ key, operator, values: ["office"] }] }), ignored },
+      { [key]: "office" },
+    );
+  expect([holds("app", "NotIn"), holds("weave.host", "In")]).toEqual([false, true]);
 });

@@ -44,7 +44,7 @@ export function requiredLabels({ requirements }: Selector): readonly string[] {
 /** Returns undefined if the result depends on a hidden value. */
 function holds({ key, operator, values }: Requirement, labels: Labels, ignored?: Requirement): boolean | undefined {
   const value = Object.hasOwn(labels, key) ? labels[key] : undefined;
-  if (ignored?.key === key && ignored.operator === operator && value !== undefined && ignored.values.has(value))
+  if (ignored?.key === key && ignored.operator === operator && ignored.values.has(value as string))
     return operator === "NotIn";
   switch (operator) {
     case "In":
