@@ -1,5 +1,5 @@
 /**
- * The server of docs/guides/first-day.md: h1 is `vps`, h2 `home` and h3 `office`. The founder h1 has containers on all networks and a kernel
+ * The demoted server of docs/guides/members.md: h1 is `vps`, h2 `home` and h3 `office`. The founder h1 has containers on all networks and a kernel
  * path when it is confined. Later its disk is put back, so that it has the keys, the records and the addresses of the admin again.
  */
 

@@ -316,7 +316,7 @@ test("the guide's policy for a proxy admits visitors, and lets it reach only its
   const inLab = text
     .replace("name: proxy", "name: proxy, namespace: n0")
     .replace("app: proxy", "app: a, weave.host: h1");
-  const file = await lab.file("proxy.yaml", inLab.replace("home", "h2").replace(/port: (80|443)/g, "port: 81"));
+  const file = await lab.file("proxy.yaml", inLab.replaceAll("home", "h2").replace(/port: (80|443)/g, "port: 81"));
   await replacePolicies([]);
   await lab.ok("h1", "weave", "policy", "apply", file);
   applied = ["n0/proxy"];

@@ -4,7 +4,7 @@
  * - `host# command` is a line to type. It must succeed at the first attempt.
  * - The comments `# prints "TEXT"` and `# fails with "TEXT"` are promises. Such a line only looks, so it can be repeated.
  * - A YAML block that begins with `# FILE, on HOST and HOST` is a file to write.
- * - PACKAGE_URL, TOKEN, FINGERPRINT and ADDRESS stand for what the user has read before.
+ * - PACKAGE_URL, TOKEN and ADDRESS stand for what the user has read before.
  */
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -65,7 +65,7 @@ export class Reader {
 
   /** Types one line, and the recovery phrase if weave asks for it. Returns the output. */
   async take({ host, command, promise }: Step): Promise<string> {
-    const line = command.replace(/\b(PACKAGE_URL|TOKEN|FINGERPRINT|ADDRESS)\b/g, (word) => this.#read[word] ?? word);
+    const line = command.replace(/\b(PACKAGE_URL|TOKEN|ADDRESS)\b/g, (word) => this.#read[word] ?? word);
     const answer = line.startsWith("weave ") ? ` <<<'${this.#phrase}'` : "";
     const { status, stdout, stderr } = await this.#world.computer(host).type(line + answer);
     const seen = `${host}# ${command}\n${stdout}${stderr}`;
@@ -73,7 +73,6 @@ export class Reader {
     expect(stdout + stderr, seen).toContain(promise?.text ?? "");
     if (command.startsWith("weave invite")) this.#read["TOKEN"] = /weave join (\S+)/.exec(stdout)?.[1] ?? "";
     if (command.startsWith("weave cluster k3s")) this.#read["TOKEN"] = /K3S_TOKEN=(\S+)/.exec(stdout)?.[1] ?? "";
-    if (command === "weave recover --new") this.#read["FINGERPRINT"] = /--accept (\S+)/.exec(stdout)?.[1] ?? "";
     if (command.startsWith("weave expose")) this.#read["ADDRESS"] = /\d+(\.\d+){3}/.exec(stdout)?.[0] ?? "";
     if (/^cat .*recovery-phrase$/.test(command)) this.#phrase = stdout.trim();
     return stdout;

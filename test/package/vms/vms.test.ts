@@ -82,7 +82,7 @@ describe("the page on virtual machines", { timeout: 15 * minute }, () => {
     const seed = `echo "locale: false" >etc/cloud/cloud.cfg.d/minimal.cfg
 mkdir -p var/lib/cloud/seed/nocloud; cd var/lib/cloud/seed/nocloud
 echo instance-id: one >meta-data; echo config: disabled >network-config
-cat >user-data <<'END'\n${await computer("vps").ok("cat user-data")}END`;
+cat >user-data <<'END'\n${await computer("home").ok("cat user-data")}END`;
     const worker = await add("worker", { site: "office", number: 10 }, seed);
     const expectReachable = async () => {
       await follow("Check the new host");
@@ -132,7 +132,7 @@ cat >user-data <<'END'\n${await computer("vps").ok("cat user-data")}END`;
     const app = (name: string) => ({ podSelector: { matchLabels: { app: name } } });
     const spec = { ...app("legacy"), ingress: [{ from: [app("files")] }] };
     const policy = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata: { name: "legacy" }, spec };
-    await computer("vps").ok(`echo '${JSON.stringify(policy)}' >policy.yaml && weave policy apply policy.yaml`);
+    await computer("home").ok(`echo '${JSON.stringify(policy)}' >policy.yaml && weave policy apply policy.yaml`);
     await soon(() => inClient("curl -sS -m 5 legacy")).toMatch(/curl: \((7|28)\)/);
     await follow("Use them by name");
   });
