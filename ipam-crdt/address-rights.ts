@@ -3,7 +3,6 @@
  * give it, what an admin takes back (hoarded-space.ts), and which sources the datapath accepts from it.
  */
 import type { Cidr } from "../base/address.ts";
-import type { HostTerms } from "./ipam-types.ts";
 import { joined, type Range, rangeOf, without } from "./range.ts";
 
 /** The subnets of all networks except the default network. They may overlap. */
@@ -14,7 +13,7 @@ export type SeparateNetworks = readonly { readonly subnet: Cidr }[];
  * A grant of the default network (prefix length 0) covers all addresses outside the separate networks.
  */
 export function usableRanges(
-  { networks }: Pick<HostTerms, "networks">,
+  { networks }: { readonly networks: readonly { readonly subnet: Cidr }[] | undefined },
   separate: SeparateNetworks,
 ): readonly Range[] | undefined {
   if (networks === undefined) return undefined;
