@@ -29,7 +29,9 @@ test("the office joins through the confined server, and gets a direct path to th
   await soon(home, "weave status").toMatch(/^office .* direct /m);
   await sh(vps, `ping -c1 -w10 ${/10(\.\d+){3}/.exec(await sh(office, "weave expose"))?.[0]}`);
   for (const host of [vps, home, office])
-    expect((await lab.exec(host, "weave", "doctor")).stdout, host).toContain("no problems found");
+    expect((await lab.exec(host, "weave", "doctor")).stdout, host).toMatch(
+      /^(no problems found|0 failures, 0 warnings)/m,
+    );
 }, 240_000);
 
 test("the server is no admin, and cannot use a separate network", async () => {
@@ -47,7 +49,7 @@ test("the confined server can continue with the guides on WireGuard and on an ap
   await sh(vps, "weave route accept 192.168.5.0/24");
   await soon(vps, "weave route ls").toMatch(/^192\S+ +office +active/m);
   const file = fileURLToPath(new URL("../../../docs/guides/application/mesh.yaml", import.meta.url));
-  await sh(home, `weave apply ${file} --accept office`);
-  await sh(vps, `weave apply ${file} --accept home --accept office`);
+  await sh(home, `weave apply ${file} --accept vps --accept office`);
+  await sh(vps, `weave apply ${file}`);
   expect(await sh(vps, "weave discovery show weave")).toMatch(/home.*office|office.*home/s);
 }, 120_000);
