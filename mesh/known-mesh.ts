@@ -57,7 +57,8 @@ export class KnownMesh {
   readonly #self: PeerKey;
   readonly #defaultPort: number;
   readonly #active: ReadonlyMap<PeerKey, Connection>;
-  readonly #graph = new LinkGraph();
+  /** Routes avoid confined hosts, which could drop the handshakes and records of networks that they are not in. */
+  readonly #graph = new LinkGraph((peer) => this.#deps.isConfined?.(peer) === true);
   /** New neighbours whose record we publish with ours, because no other host can have it yet. */
   readonly #introduce = new Set<PeerKey>();
   /** For each peer whose datapath still answers: when its router was last known to be gone (see `routerAway`). */
@@ -265,6 +266,11 @@ export class KnownMesh {
     // The author may be a new member whose admission has not arrived yet. Gossip then delivers the record again later.
     if (!this.#isMember(authorOf(bytes))) this.#deps.count("record-of-stranger");
     else this.#take(now, source, this.topology.merge(bytes));
+  }
+
+  /** Updates the routes if hosts were confined, or are confined no longer. */
+  reviewConfinements(): void {
+    if (this.#graph.reviewStubs()) this.#changed = true;
   }
 
   /** Forgets the records of, and our links to, hosts that are not members any more. */

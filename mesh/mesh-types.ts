@@ -242,6 +242,8 @@ export interface MeshMembers {
 }
 
 export interface MeshDeps {
+  /** Whether an admin has confined the peer to some networks. If absent, no peer is confined. */
+  readonly isConfined?: (peer: PeerKey) => boolean;
   readonly crypto: Crypto;
   readonly random: Random;
   readonly durable: DurableState;

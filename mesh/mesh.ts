@@ -362,6 +362,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
         return;
       case "members-changed":
         this.#dropStrangers();
+        this.#known.reviewConfinements();
         this.#neighbours.judgeWaiting(now);
         return;
       case "own-addresses":

@@ -249,6 +249,11 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     return accepts(this.#mesh) || accepts(this.#next?.mesh);
   }
 
+  /** Unlike `termsOf`, this ignores the limit that this host's root has set, so all hosts give the same answer. */
+  isConfinedByAdmin(peer: PeerKey): boolean {
+    return this.#mesh?.membership.standingOf(peer).terms.networks !== undefined;
+  }
+
   /** The text for the refusal `invitation-expired`. */
   expiryText(credentials: Uint8Array): string | undefined {
     return this.#mesh && expiryText(this.#mesh, credentials, this.#seconds());

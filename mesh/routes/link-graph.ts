@@ -33,6 +33,19 @@ export class LinkGraph {
   readonly #rows: (readonly Slot[])[] = [];
   readonly #free: Slot[] = [];
   readonly #stubs = new Set<Slot>();
+  readonly #isAvoided: (peer: PeerKey) => boolean;
+
+  /** Peers for which `isAvoided` is true count as stubs, whatever their records say. */
+  constructor(isAvoided: (peer: PeerKey) => boolean = () => false) {
+    this.#isAvoided = isAvoided;
+  }
+
+  /** Call this when the results of `isAvoided` may have changed. Returns whether the graph has changed. O(peers). */
+  reviewStubs(): boolean {
+    let hasChanged = false;
+    for (const slot of this.#slots.values()) if (this.#markStub(slot)) hasChanged = true;
+    return hasChanged;
+  }
 
   /** Returns an immutable copy of the graph. Cost: O(peers). */
   snapshot(): GraphSnapshot {
@@ -48,8 +61,7 @@ export class LinkGraph {
     const slot = this.#slots.get(key) ?? this.#admit(key);
     const before = claimsOf(this.#records[slot]);
     this.#records[slot] = record;
-    if (record.isStub) this.#stubs.add(slot);
-    else this.#stubs.delete(slot);
+    this.#markStub(slot);
     const linked = claimsOf(record);
     for (const peer of before) if (!lists(linked, peer)) this.#unlink(slot, this.#slots.get(peer));
     for (const peer of linked) if (!lists(before, peer)) this.#link(slot, this.#slots.get(peer));
@@ -121,6 +133,15 @@ export class LinkGraph {
       }
     }
     return missing;
+  }
+
+  /** Updates whether the peer is a stub, and returns true if that has changed. */
+  #markStub(slot: Slot): boolean {
+    const { key, isStub } = this.#records[slot] as PeerRecord;
+    if (!isStub && !this.#isAvoided(key)) return this.#stubs.delete(slot);
+    const isNew = !this.#stubs.has(slot);
+    this.#stubs.add(slot);
+    return isNew;
   }
 
   #admit(key: PeerKey): Slot {

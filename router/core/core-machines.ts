@@ -74,6 +74,7 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions) {
       random,
       durable,
       decodeCache,
+      isConfined: (peer) => members.isConfinedByAdmin(peer),
       secrets: () => members.secrets(),
       nameOf: (peer) => members.nameOf(peer),
       members,
