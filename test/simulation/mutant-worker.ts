@@ -15,5 +15,8 @@ registerHooks({
 });
 
 const { played } = await import("./by-hand.ts");
-const { stories } = await import("./stories.ts");
-parentPort?.postMessage((await played(stories[mutant.story])).violations);
+const { scenariosOf } = await import("./stories.ts");
+let violations: readonly string[] = [];
+for (const scenario of scenariosOf(mutant.story))
+  if (violations.length === 0) ({ violations } = await played(scenario));
+parentPort?.postMessage(violations);

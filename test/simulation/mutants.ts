@@ -7,7 +7,7 @@ import type { stories } from "./stories.ts";
 export interface Mutant {
   /** The bug, as a sentence about the product. */
   readonly name: string;
-  readonly story: keyof typeof stories;
+  readonly story: keyof typeof stories | "generated attacks";
   /** Words of the rule that must notice it. */
   readonly violation: string;
   readonly file: string;
@@ -815,6 +815,79 @@ export const mutants: readonly Mutant[] = [
     file: "features/containers/containers.ts",
     find: "await this.#vanishedRows.start();",
     replace: "await this.#vanished.reconcileRows().then(() => this.#vanishedRows.start());",
+  },
+  {
+    name: "a container's addresses are checked in quadratic time",
+    story: "generated attacks",
+    violation: "a step exceeds",
+    file: "features/policy/objects/objects.ts",
+    find: "owned.has(ip.text)",
+    replace: "object.addresses.includes(ip.text)",
+  },
+  {
+    name: "authors have no budget",
+    story: "generated attacks",
+    violation: "a burst of messages exceeds",
+    file: "gossip/record-set.ts",
+    find: "this.#budgets.charge(this.#elapsedMs, record.author, cost, rate);",
+    replace: "",
+  },
+  {
+    name: "neighbours have no budget",
+    story: "generated attacks",
+    violation: "a burst of messages exceeds",
+    file: "mesh/connections/neighbour-budgets.ts",
+    find: "if (cost > 0)",
+    replace: "if (false)",
+  },
+  {
+    name: "a value is parsed before its signature is checked",
+    story: "generated attacks",
+    violation: "a burst of messages exceeds",
+    file: "gossip/record-set.ts",
+    find: "if (!isSigned(this.#deps.crypto, this.#domain, record))",
+    replace: "this.#mayContain(record); if (!isSigned(this.#deps.crypto, this.#domain, record))",
+  },
+  {
+    name: "a confined host may store as much as any member",
+    story: "generated attacks",
+    violation: "of the attacker's values",
+    file: "gossip/shared-values.ts",
+    find: "? confinedLimit : authorLimit",
+    replace: "? authorLimit : authorLimit",
+  },
+  {
+    name: "a topology record names its host's short id",
+    story: "generated attacks",
+    violation: "is lost",
+    file: "mesh/peer-record.ts",
+    find: "    packed: links.value,\n",
+    replace:
+      "packed: links.value, ...(signed.content.at(-5) === 0x15 && { shortId: Buffer.from(signed.content.slice(-4)).readUInt32LE() }),",
+  },
+  {
+    name: "a grant of the default network covers the separate networks",
+    story: "generated attacks",
+    violation: "addresses of the private network",
+    file: "ipam-crdt/address-rights.ts",
+    find: "subnet.prefixLength === 0 ? others : []",
+    replace: "[]",
+  },
+  {
+    name: "a dismissed admin's statements are stored",
+    story: "generated attacks",
+    violation: "attacker",
+    file: "mesh/members/statement.ts",
+    find: "!isDismissal(value)",
+    replace: "true",
+  },
+  {
+    name: "routes lead through a confined host although another path exists",
+    story: "generated attacks",
+    violation: "is lost",
+    file: "mesh/routes/link-graph.ts",
+    find: " && !this.#isAvoided(key)",
+    replace: "",
   },
 ];
 

@@ -39,6 +39,8 @@ Options:
   --[no-]features    run the features in all scenarios, or in none (default: drawn from the seed)
   --runtimes         play containers' lives instead: one router serves models of Docker, podman and CNI, crashes
                      in each phase of a port, and gets their calls and events late, twice and out of order
+  --interference     play an attack instead: a confined host sends valid, hostile messages of every type, and
+                     another network must keep its names, addresses and sessions
   --keep STEPS       with --seed: these steps of its scenario only, as a shrunk one names them
   --shrink           make each seed that fails as small as it gets, and print the command that replays it
   --show             with --seed: print the scenario instead of playing it
@@ -51,6 +53,7 @@ examples:
   ./test/simulate --seed 17 --shrink
   ./test/simulate --seeds 1..100 --features
   ./test/simulate --seeds 1..100 --runtimes
+  ./test/simulate --seeds 1..8 --interference
   ./test/simulate --seeds 1..50 --faults outage,symmetric-nat,kill
   ./test/simulate --hosts 5 --seed 17 --log
 `;
@@ -128,6 +131,7 @@ function parseCall(args: readonly string[]): Call | string | undefined {
       options: {
         features: { type: "boolean" },
         runtimes: { type: "boolean" },
+        interference: { type: "boolean" },
         hosts: { type: "string" },
         faults: { type: "string" },
         keep: { type: "string" },
@@ -141,7 +145,9 @@ function parseCall(args: readonly string[]): Call | string | undefined {
         help: { type: "boolean", default: false },
       },
     });
-    const { log, shrink, show, keep, features, runtimes } = values;
+    const { log, shrink, show, keep, features, runtimes, interference } = values;
+    if (interference && (values.hosts ?? values.faults ?? features ?? runtimes) !== undefined)
+      return "--interference goes without --hosts, --faults, --features and --runtimes";
     if (runtimes && (values.hosts ?? values.faults ?? features) !== undefined)
       return "--runtimes goes without --hosts, --faults and --features";
     const hosts = values.hosts === undefined ? undefined : Number(values.hosts);
@@ -158,7 +164,7 @@ function parseCall(args: readonly string[]): Call | string | undefined {
     const single = log || show || keep !== undefined;
     if (single && values.seed === undefined) return "--log, --show and --keep go with --seed";
     const crypto = values["real-crypto"] ? "real" : "stand-in";
-    const settings = { hosts, faults, features, runtimes, crypto, keep } as const;
+    const settings = { hosts, faults, features, runtimes, interference, crypto, keep } as const;
     return { first, count: last - first + 1, settings, log, threads, shrink, show };
   } catch (cause) {
     return cause instanceof Error ? cause.message : String(cause);

@@ -16,6 +16,8 @@ import type { FeatureWork } from "./features/work.ts";
 import { keepEndingExcuses } from "./healing.ts";
 import { checkHomes } from "./homes-checker.ts";
 import type { LaunchOptions } from "./host-deps.ts";
+import { type MoveStep, playAttack } from "./interference/attack.ts";
+import type { Interference } from "./interference/stage.ts";
 import { isolated } from "./isolation.ts";
 import { MembersChecker } from "./members-checker.ts";
 import { checkMerges } from "./merge-checker.ts";
@@ -37,7 +39,8 @@ export type Step =
   | { readonly at: Millis; readonly fault: Fault }
   | { readonly at: Millis; readonly work: Work }
   | { readonly at: Millis; readonly use: FeatureWork }
-  | { readonly at: Millis; readonly runtime: RuntimeWork };
+  | { readonly at: Millis; readonly runtime: RuntimeWork }
+  | MoveStep;
 
 export interface Scenario {
   readonly seed: number;
@@ -46,6 +49,8 @@ export interface Scenario {
   readonly features?: boolean;
   /** The first host has models of Docker, podman and CNI, and the rules are those of `runtimes/`. */
   readonly runtimes?: boolean;
+  /** A confined host attacks, and the rules are those of `interference/`. */
+  readonly interference?: Interference;
   readonly steps: readonly Step[];
   /** Faults end here. */
   readonly healAt: Millis;
@@ -87,7 +92,17 @@ export function play(scenario: Scenario, deps: PlayDeps): Outcome {
   try {
     const twice = (broadcast: string) => world.violate(`a router took broadcast ${broadcast} for news twice`);
     const violate = (rule: string) => world.violate(rule);
-    const body = () => (scenario.runtimes ? enactWithRuntimes(world, scenario) : enact(world, workload, scenario));
+    const body = () => {
+      const { interference, runtimes, steps } = scenario;
+      if (interference)
+        playAttack(
+          world,
+          interference,
+          steps.filter((step) => "move" in step),
+        );
+      else if (runtimes) enactWithRuntimes(world, scenario);
+      else enact(world, workload, scenario);
+    };
     tapped(twice, () => isolated(violate, body));
   } catch (cause) {
     world.violate(cause instanceof Error ? (cause.stack ?? cause.message) : String(cause));

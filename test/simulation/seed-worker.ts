@@ -4,6 +4,7 @@ import { realCrypto } from "../../crypto/primitives.ts";
 import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import type { FaultKind } from "./faults.ts";
 import { generate } from "./generate.ts";
+import { drawInterference } from "./interference/draw.ts";
 import { inOwnTask } from "./promises.ts";
 import { drawRuntimeScenario } from "./runtimes/draw.ts";
 import { type Outcome, play, type Scenario } from "./scenario.ts";
@@ -19,6 +20,8 @@ export interface SeedJob {
   readonly features?: boolean | undefined;
   /** A scenario of `runtimes/`, which ignores the three fields above. */
   readonly runtimes?: boolean | undefined;
+  /** A scenario of `interference/`, which ignores them too. */
+  readonly interference?: boolean | undefined;
   readonly crypto: "stand-in" | "real";
   /** Play these steps of the scenario only (`shrink.ts`). */
   readonly keep?: string | undefined;
@@ -46,6 +49,7 @@ function playNow(job: SeedJob, log?: (line: string) => void): SeedReport {
 }
 
 function drawnFor(job: SeedJob): Scenario {
+  if (job.interference) return drawInterference(job.seed);
   return job.runtimes ? drawRuntimeScenario(job.seed) : generate(job.seed, job);
 }
 
@@ -84,12 +88,12 @@ function shrunkNow(job: SeedJob): string {
   ].join("\n  ");
 }
 
-export function replayOf({ seed, hosts, faults, features, runtimes, crypto, keep }: SeedJob): string {
+export function replayOf({ seed, hosts, faults, features, runtimes, interference, crypto, keep }: SeedJob): string {
   const size = hosts === undefined ? "" : ` --hosts ${hosts}`;
   const only = faults === undefined ? "" : ` --faults ${faults.join()}`;
   const above = features === undefined ? "" : ` --${features ? "" : "no-"}features`;
   const kept = keep === undefined ? "" : ` --keep ${keep}`;
-  return `./test/simulate --seed ${seed}${runtimes ? " --runtimes" : ""}${size}${only}${above}${kept}${crypto === "real" ? " --real-crypto" : ""}`;
+  return `./test/simulate --seed ${seed}${runtimes ? " --runtimes" : ""}${interference ? " --interference" : ""}${size}${only}${above}${kept}${crypto === "real" ? " --real-crypto" : ""}`;
 }
 
 parentPort?.on("message", (job: SeedJob) => void playSeed(job).then((report) => parentPort?.postMessage(report)));

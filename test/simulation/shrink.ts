@@ -17,9 +17,9 @@ export interface Kept {
 export function keepSteps(scenario: Scenario, { steps: kept, healAt = scenario.healAt }: Kept): Scenario {
   const steps = kept.flatMap((index) => scenario.steps[index] ?? []);
   const present = new Set(steps.flatMap((step) => ("launch" in step ? [step.launch] : [])));
-  // A scenario with runtimes launches its hosts without steps.
+  // A scenario with runtimes or an attacker launches its hosts without steps.
   const launches = scenario.launches.map((launch, index) =>
-    scenario.runtimes || present.has(index) ? launch : ({ ...launch, spare: true } as const),
+    scenario.runtimes || scenario.interference || present.has(index) ? launch : ({ ...launch, spare: true } as const),
   );
   return { ...scenario, launches, steps, healAt, settledAt: scenario.settledAt - scenario.healAt + healAt };
 }
@@ -96,7 +96,7 @@ function isWork(step: Step): boolean {
 }
 
 function isFault(step: Step): boolean {
-  return "fault" in step;
+  return "fault" in step || "move" in step;
 }
 
 /** All but the founder, the last ones first: others' targets are earlier ones. */
@@ -113,6 +113,7 @@ function concerns(step: Step, host: number): boolean {
   if ("work" in step) return step.work.host === host;
   if ("use" in step) return step.use.host === host;
   if ("runtime" in step) return host === 0;
+  if ("move" in step) return false;
   return hostsOfFault(step.fault).includes(host);
 }
 

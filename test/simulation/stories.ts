@@ -1,9 +1,11 @@
 /** Short scenarios that together make each rule of the simulator work. The product passes them, and each mutant fails one. */
+
 import { defaultNetworkName as network } from "../../features/networks/network.ts";
 import { alike, attaches, range, scenarioOf, tinyRange } from "./by-hand.ts";
 import { confinedNetwork } from "./confinements.ts";
 import { attacks } from "./faults.ts";
 import { portNames } from "./features/machine.ts";
+import { drawInterference } from "./interference/draw.ts";
 import type { NatKind } from "./nat.ts";
 import { runtimeScenario } from "./runtimes/draw.ts";
 import { rebootStories } from "./runtimes/reboot-stories.ts";
@@ -240,3 +242,9 @@ export const stories = {
     [3, 4, 5].map((host) => ({ at: 5_000, fault: { kind: "kill", host, forMs: 20_000 } })),
   ),
 } satisfies Record<string, Scenario>;
+
+/** Returns what a mutant must fail: its story, or one of the first generated attacks, which know nothing of its bug. */
+export function scenariosOf(story: keyof typeof stories | "generated attacks"): readonly Scenario[] {
+  if (story !== "generated attacks") return [stories[story]];
+  return Array.from({ length: 16 }, (_, index) => drawInterference(index + 1));
+}
