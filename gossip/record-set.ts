@@ -97,6 +97,8 @@ export interface RecordKind<T> {
 export interface Covering<T> {
   /** Returns the record's cover group. Only records of one group cover each other. Undefined if it is in no group. */
   groupOf(record: SignedRecord<T>): string | undefined;
+  /** Returns false for a record that never covers another, which saves the scan of its group. */
+  mayCover?(record: SignedRecord<T>): boolean;
   /**
    * Whether `newer` makes `older` obsolete. Any record that replaces or covers `newer` must cover `older` too.
    * Otherwise the order of arrival would decide whether `older` stays.
@@ -525,6 +527,7 @@ export class RecordSet<T> {
 
   #coveredBy(record: SignedRecord<T>): readonly SignedRecord<T>[] {
     const { covering } = this.#kind;
+    if (covering?.mayCover?.(record) === false) return [];
     const name = covering?.groupOf(record);
     const group = name === undefined ? undefined : this.#coverGroups.get(name);
     if (group === undefined || compareAge(record, group.oldest) <= 0) return [];

@@ -67,6 +67,20 @@ export function cautiousBlock(
   return donatedBlock(owned, busy, wanted, 1);
 }
 
+/**
+ * Returns a block of `size` addresses from those that departed hosts have `returned`. Its record replaces that of the
+ * block's last transfer, whereas a block at a new place would add a record to the ring for every ephemeral host.
+ */
+export function reusedBlock(
+  returned: readonly Range[],
+  busy: readonly Range[],
+  wanted: Cidr,
+  random: Random,
+  size: number,
+): Range | undefined {
+  return randomBlock(freeIn(returned, busy, wanted), size, random);
+}
+
 function freeIn(owned: readonly Range[], busy: readonly Range[], wanted: Cidr): readonly Range[] {
   return within(owned, rangeOf(wanted)).flatMap((range) => without(range, busy));
 }

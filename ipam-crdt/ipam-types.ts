@@ -12,7 +12,8 @@ import type { Range } from "./range.ts";
 /**
  * The mesh's membership, which decides whose records count. Only admins may write tokens (which assign a prefix to any
  * host) and decisions (which announce the takeover of a removed host's addresses). Other members can only give away
- * their own addresses. `wasMember` becomes false again for a host that only a dismissed admin admitted.
+ * their own addresses. `wasMember` becomes false again for a host that only a dismissed admin admitted, and for a
+ * departed ephemeral host that the ring no longer needs (`Ipam.neededHosts`).
  */
 export interface Authority {
   isAdmin(peer: PeerKey): boolean;
@@ -22,6 +23,8 @@ export interface Authority {
   /** The dismissed admins, each with the id of the record that dismisses it. */
   dismissals(): ReadonlyMap<PeerKey, string>;
   wasMember(peer: PeerKey): boolean;
+  /** Whether the mesh forgot the peer while this host was cut off, and still took it for a member. */
+  missedDepartureOf?(peer: PeerKey): boolean;
   termsOf(peer: PeerKey): HostTerms;
 }
 

@@ -239,6 +239,19 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     return [...this.#allocator.pending.values()].some(({ kind }) => ["allocate", "claim", "prime"].includes(kind));
   }
 
+  /**
+   * Returns the hosts that the mesh must not forget: the owners, and both parties of each unconfirmed gift, which a new
+   * host would otherwise refuse. Undefined while this host's ring may be outdated.
+   */
+  neededHosts(): ReadonlySet<PeerKey> | undefined {
+    const { ring } = this.#replica;
+    if (!ring || !this.#mayGive || this.#storeCheck.state !== "confirmed") return undefined;
+    const parties = [...ring.records.records()].flatMap(({ author, value }) =>
+      value.kind === "gift" ? [author, value.owner] : [],
+    );
+    return new Set([...this.owners(), ...parties]);
+  }
+
   /** Peers that own or dispute addresses. */
   readonly owners = (): ReadonlySet<PeerKey> =>
     new Set(this.#replica.ownership?.claims.flatMap((claim) => claim.owners));

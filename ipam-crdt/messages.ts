@@ -12,11 +12,11 @@ import type { Millis } from "../base/time.ts";
 import type { ChannelState } from "../gossip/gossip-types.ts";
 import { holderText } from "./address-checks.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
-import { cautiousBlock, donatedBlock, ephemeralGiftMax } from "./donation.ts";
+import { cautiousBlock, donatedBlock, ephemeralGiftMax, reusedBlock } from "./donation.ts";
 import { decodeGenesis, type Genesis } from "./genesis.ts";
 import type { GracefulLeave } from "./graceful-leave.ts";
 import type { Outbox } from "./outbox.ts";
-import { alignedBlocks, overlaps, type Range, rangeOf, within } from "./range.ts";
+import { alignedBlocks, joined, overlaps, type Range, rangeOf, within, without } from "./range.ts";
 import type { Replica } from "./replica.ts";
 import type { SpaceRequests } from "./space-request.ts";
 import type { StoreCheck } from "./store-check.ts";
@@ -62,6 +62,8 @@ export class Messages {
    * the ring, whose size is limited.
    */
   #recentGifts: readonly { readonly block: Range; readonly to: PeerKey; readonly knownAt: Millis }[] = [];
+  /** The addresses that ephemeral hosts have offered to hand over since the launch, sorted and disjoint. */
+  #returned: readonly Range[] = [];
 
   constructor(parts: MessagesParts) {
     this.#parts = parts;
@@ -161,6 +163,8 @@ export class Messages {
         return;
       case "hand-over":
         if (!replica.ring) return;
+        if (replica.authority.termsOf(from).ephemeralSeconds !== undefined)
+          this.#noteReturned(replica.ownership?.owned.get(from) ?? []);
         replica.merge(from, message.records);
         this.#tell(from, { kind: "merged", number: message.number, leaves: gracefulLeave.leaves });
         gracefulLeave.inherits(now);
@@ -192,8 +196,11 @@ export class Messages {
     }
     const isEphemeral = terms.ephemeralSeconds !== undefined;
     const most = isEphemeral ? ephemeralGiftMax(replica.ownership?.owned.get(from) ?? [], wanted) : undefined;
+    const returned = this.#returned.flatMap((range) => within(offered, range));
     const blockOf = (keepsLeases: boolean) => {
       const busy = single ? [] : assigned.busyRanges(now, keepsLeases);
+      const reused = most && reusedBlock(returned, busy, { address, prefixLength }, random, most);
+      if (reused) return reused;
       if (storeCheck.givesSmallBlocks) return cautiousBlock(offered, busy, { address, prefixLength }, random, most);
       return donatedBlock(offered, busy, { address, prefixLength }, most);
     };
@@ -208,6 +215,11 @@ export class Messages {
     this.#recentGifts = [...this.#recentGifts, { block, to: from, knownAt: now + giftSpreadsMs + outbox.roundTripMs }];
     outbox.event("info", "space-donated", { to: from, first: block.start, size: block.end - block.start });
     return { ...answer, records };
+  }
+
+  #noteReturned(ranges: readonly Range[]): void {
+    const added = ranges.flatMap((range) => without(range, this.#returned));
+    this.#returned = joined([...this.#returned, ...added]);
   }
 
   #recordQuestion(now: Millis, from: PeerKey, { number, digest }: Of<"record-question">): void {

@@ -187,10 +187,13 @@ export function decisionsIn(set: RecordSet<RingContent>): readonly RingRecord[] 
 function mayWrite(authority: Authority, record: RingRecord, set: RecordSet<RingContent>): boolean {
   const { id, key, author, value } = record;
   if (value.kind === "seal") return authority.isAdmin(author);
+  if (value.kind === "usage") return authority.wasMember(author);
   const isStored = set.at(key).some((stored) => stored.id === id);
-  if (!needsAdmin(value)) {
+  if (value.kind === "gift") {
     // A transfer to a peer that was never a member would take the addresses out of the mesh.
-    if (authority.wasMember(author) && (value.kind !== "gift" || authority.wasMember(value.owner))) return true;
+    if (authority.wasMember(author) && authority.wasMember(value.owner)) return true;
+    // No other host accepts a gift from or to a forgotten host, so keeping it would split the ring for ever.
+    if ([author, value.owner].some((peer) => authority.missedDepartureOf?.(peer))) return false;
     // A stored record says who owns addresses, so it outlasts its host's admission, as when the recovery key changes.
     // But after a dismissal the successor has the last word: hosts that it has not adopted own nothing.
     if (!isStored) return false;

@@ -72,7 +72,8 @@ export class Replica {
   merges = 0;
   /**
    * The claims that became void since the launch, because a dismissed admin signed them and its successor did not list
-   * them as valid. Each stays here until this host has repeated the transfer.
+   * them as valid, or because they passed through a forgotten host.
+   * Each stays here until this host has repeated the transfer.
    */
   voided: readonly Claim[] = [];
   /** The mesh's separate networks. The list may be empty while no member is confined. */

@@ -13,7 +13,8 @@ export namespace members {
         admin?: (members.Admin.$Properties|null);
         host?: (members.Host.$Properties|null);
         invitations?: (members.Invitations.$Properties|null);
-        what?: ("admin"|"host"|"invitations");
+        floor?: (members.Floor.$Properties|null);
+        what?: ("admin"|"host"|"invitations"|"floor");
         static encode(message: members.Statement.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Statement & members.Statement.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -24,16 +25,18 @@ export namespace members {
             admin?: (members.Admin.$Properties|null);
             host?: (members.Host.$Properties|null);
             invitations?: (members.Invitations.$Properties|null);
-            what?: ("admin"|"host"|"invitations");
+            floor?: (members.Floor.$Properties|null);
+            what?: ("admin"|"host"|"invitations"|"floor");
             $unknowns?: Uint8Array[];
         }
         type $Shape = {
           admin?: members.Admin.$Shape|null;
           host?: members.Host.$Shape|null;
           invitations?: members.Invitations.$Shape|null;
+          floor?: members.Floor.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ what?: undefined; admin?: null; host?: null; invitations?: null }|{ what?: "admin"; admin: members.Admin.$Shape; host?: null; invitations?: null }|{ what?: "host"; admin?: null; host: members.Host.$Shape; invitations?: null }|{ what?: "invitations"; admin?: null; host?: null; invitations: members.Invitations.$Shape })
+          ({ what?: undefined; admin?: null; host?: null; invitations?: null; floor?: null }|{ what?: "admin"; admin: members.Admin.$Shape; host?: null; invitations?: null; floor?: null }|{ what?: "host"; admin?: null; host: members.Host.$Shape; invitations?: null; floor?: null }|{ what?: "invitations"; admin?: null; host?: null; invitations: members.Invitations.$Shape; floor?: null }|{ what?: "floor"; admin?: null; host?: null; invitations?: null; floor: members.Floor.$Shape })
         );
     }
 
@@ -82,6 +85,7 @@ export namespace members {
         termsUnknown: boolean;
         sequence: number;
         left: boolean;
+        pinned: boolean;
         static encode(message: members.Host.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Host & members.Host.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -102,9 +106,32 @@ export namespace members {
             termsUnknown?: (boolean|null);
             sequence?: (number|null);
             left?: (boolean|null);
+            pinned?: (boolean|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = members.Host.$Properties;
+    }
+
+    interface IFloor extends members.Floor.$Properties {
+    }
+
+    class Floor {
+        constructor(properties?: members.Floor.$Properties);
+        $unknowns?: Uint8Array[];
+        below: number;
+        kept: number[];
+        static encode(message: members.Floor.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Floor & members.Floor.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace Floor {
+        interface $Properties {
+            below?: (number|null);
+            kept?: (number[]|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = members.Floor.$Properties;
     }
 
     interface ITerms extends members.Terms.$Properties {
@@ -219,6 +246,7 @@ export namespace members {
         invitation: Uint8Array;
         signature: Uint8Array;
         notice?: (members.Notice.$Properties|null);
+        time?: (members.JoinTime.$Properties|null);
         static encode(message: members.Credentials.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Credentials & members.Credentials.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -230,9 +258,32 @@ export namespace members {
             invitation?: (Uint8Array|null);
             signature?: (Uint8Array|null);
             notice?: (members.Notice.$Properties|null);
+            time?: (members.JoinTime.$Properties|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = members.Credentials.$Properties;
+    }
+
+    interface IJoinTime extends members.JoinTime.$Properties {
+    }
+
+    class JoinTime {
+        constructor(properties?: members.JoinTime.$Properties);
+        $unknowns?: Uint8Array[];
+        seconds: number;
+        signature: Uint8Array;
+        static encode(message: members.JoinTime.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.JoinTime & members.JoinTime.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace JoinTime {
+        interface $Properties {
+            seconds?: (number|null);
+            signature?: (Uint8Array|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = members.JoinTime.$Properties;
     }
 
     interface INotice extends members.Notice.$Properties {
@@ -271,6 +322,7 @@ export namespace members {
         signature: Uint8Array;
         ejects: boolean;
         notice?: (members.Notice.$Properties|null);
+        time?: (members.JoinTime.$Properties|null);
         static encode(message: members.AdmissionRequest.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.AdmissionRequest & members.AdmissionRequest.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -284,6 +336,7 @@ export namespace members {
             signature?: (Uint8Array|null);
             ejects?: (boolean|null);
             notice?: (members.Notice.$Properties|null);
+            time?: (members.JoinTime.$Properties|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = members.AdmissionRequest.$Properties;

@@ -23,11 +23,12 @@ export const members = $root.members = (() => {
         Statement.prototype.admin = null;
         Statement.prototype.host = null;
         Statement.prototype.invitations = null;
+        Statement.prototype.floor = null;
 
         let $oneOfFields;
 
         $Object.defineProperty(Statement.prototype, "what", {
-            get: $util.oneOfGetter($oneOfFields = ["admin", "host", "invitations"]),
+            get: $util.oneOfGetter($oneOfFields = ["admin", "host", "invitations", "floor"]),
             set: $util.oneOfSetter($oneOfFields)
         });
 
@@ -44,6 +45,8 @@ export const members = $root.members = (() => {
                 $root.members.Host.encode(message.host, writer.uint32(18).fork(), _depth + 1).ldelim();
             if (message.invitations != null && $Object.hasOwnProperty.call(message, "invitations"))
                 $root.members.Invitations.encode(message.invitations, writer.uint32(26).fork(), _depth + 1).ldelim();
+            if (message.floor != null && $Object.hasOwnProperty.call(message, "floor"))
+                $root.members.Floor.encode(message.floor, writer.uint32(34).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -96,6 +99,13 @@ export const members = $root.members = (() => {
                             break;
                         message.invitations = $root.members.Invitations.decode(reader, reader.size(), $undefined, _depth + 1, message.invitations);
                         message.what = "invitations";
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 2)
+                            break;
+                        message.floor = $root.members.Floor.decode(reader, reader.size(), $undefined, _depth + 1, message.floor);
+                        message.what = "floor";
                         continue;
                     }
                 }
@@ -270,6 +280,7 @@ export const members = $root.members = (() => {
         Host.prototype.termsUnknown = false;
         Host.prototype.sequence = 0;
         Host.prototype.left = false;
+        Host.prototype.pinned = false;
 
         Host.encode = function (message, writer, _depth) {
             if (!writer)
@@ -304,6 +315,8 @@ export const members = $root.members = (() => {
                 writer.uint32(96).uint32(message.sequence);
             if (message.left != null && $Object.hasOwnProperty.call(message, "left") && message.left !== false)
                 writer.uint32(104).bool(message.left);
+            if (message.pinned != null && $Object.hasOwnProperty.call(message, "pinned") && message.pinned !== false)
+                writer.uint32(112).bool(message.pinned);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -451,6 +464,15 @@ export const members = $root.members = (() => {
                             delete message.left;
                         continue;
                     }
+                case 14: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.pinned = value;
+                        else
+                            delete message.pinned;
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -475,6 +497,112 @@ export const members = $root.members = (() => {
         };
 
         return Host;
+    })();
+
+    members.Floor = (function() {
+
+        const Floor = function (properties) {
+            this.kept = [];
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        Floor.prototype.below = 0;
+        Floor.prototype.kept = $util.emptyArray;
+
+        Floor.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.below != null && $Object.hasOwnProperty.call(message, "below") && !$Object.is(message.below, 0))
+                writer.uint32(9).double(message.below);
+            if (message.kept != null && message.kept.length)
+                writer.uint32(18).doubles(message.kept);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        Floor.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.members.Floor();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 1)
+                            break;
+                        if (!$Object.is(value = reader.double(), 0))
+                            message.below = value;
+                        else
+                            delete message.below;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType === 2) {
+                            if (!(message.kept && message.kept.length))
+                                message.kept = [];
+                            reader.doubles(message.kept);
+                            continue;
+                        }
+                        if (wireType !== 1)
+                            break;
+                        if (!(message.kept && message.kept.length))
+                            message.kept = [];
+                        message.kept.push(reader.double());
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        Floor.getTypeUrl = function(prefix) {
+            if (prefix === $undefined)
+                prefix = "type.googleapis.com";
+            return prefix + "/members.Floor";
+        };
+
+        return Floor;
     })();
 
     members.Terms = (function() {
@@ -974,6 +1102,7 @@ export const members = $root.members = (() => {
         Credentials.prototype.invitation = $util.newBuffer([]);
         Credentials.prototype.signature = $util.newBuffer([]);
         Credentials.prototype.notice = null;
+        Credentials.prototype.time = null;
 
         Credentials.encode = function (message, writer, _depth) {
             if (!writer)
@@ -990,6 +1119,8 @@ export const members = $root.members = (() => {
                 writer.uint32(26).bytes(message.signature);
             if (message.notice != null && $Object.hasOwnProperty.call(message, "notice"))
                 $root.members.Notice.encode(message.notice, writer.uint32(34).fork(), _depth + 1).ldelim();
+            if (message.time != null && $Object.hasOwnProperty.call(message, "time"))
+                $root.members.JoinTime.encode(message.time, writer.uint32(42).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1056,6 +1187,12 @@ export const members = $root.members = (() => {
                         message.notice = $root.members.Notice.decode(reader, reader.size(), $undefined, _depth + 1, message.notice);
                         continue;
                     }
+                case 5: {
+                        if (wireType !== 2)
+                            break;
+                        message.time = $root.members.JoinTime.decode(reader, reader.size(), $undefined, _depth + 1, message.time);
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -1080,6 +1217,106 @@ export const members = $root.members = (() => {
         };
 
         return Credentials;
+    })();
+
+    members.JoinTime = (function() {
+
+        const JoinTime = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        JoinTime.prototype.seconds = 0;
+        JoinTime.prototype.signature = $util.newBuffer([]);
+
+        JoinTime.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.seconds != null && $Object.hasOwnProperty.call(message, "seconds") && message.seconds !== 0)
+                writer.uint32(8).uint32(message.seconds);
+            if (message.signature != null && $Object.hasOwnProperty.call(message, "signature") && message.signature.length)
+                writer.uint32(18).bytes(message.signature);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        JoinTime.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.members.JoinTime();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.seconds = value;
+                        else
+                            delete message.seconds;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.signature = value;
+                        else
+                            delete message.signature;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        JoinTime.getTypeUrl = function(prefix) {
+            if (prefix === $undefined)
+                prefix = "type.googleapis.com";
+            return prefix + "/members.JoinTime";
+        };
+
+        return JoinTime;
     })();
 
     members.Notice = (function() {
@@ -1209,6 +1446,7 @@ export const members = $root.members = (() => {
         AdmissionRequest.prototype.signature = $util.newBuffer([]);
         AdmissionRequest.prototype.ejects = false;
         AdmissionRequest.prototype.notice = null;
+        AdmissionRequest.prototype.time = null;
 
         AdmissionRequest.encode = function (message, writer, _depth) {
             if (!writer)
@@ -1229,6 +1467,8 @@ export const members = $root.members = (() => {
                 writer.uint32(40).bool(message.ejects);
             if (message.notice != null && $Object.hasOwnProperty.call(message, "notice"))
                 $root.members.Notice.encode(message.notice, writer.uint32(50).fork(), _depth + 1).ldelim();
+            if (message.time != null && $Object.hasOwnProperty.call(message, "time"))
+                $root.members.JoinTime.encode(message.time, writer.uint32(58).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1311,6 +1551,12 @@ export const members = $root.members = (() => {
                         if (wireType !== 2)
                             break;
                         message.notice = $root.members.Notice.decode(reader, reader.size(), $undefined, _depth + 1, message.notice);
+                        continue;
+                    }
+                case 7: {
+                        if (wireType !== 2)
+                            break;
+                        message.time = $root.members.JoinTime.decode(reader, reader.size(), $undefined, _depth + 1, message.time);
                         continue;
                     }
                 }

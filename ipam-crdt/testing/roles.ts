@@ -21,6 +21,7 @@ export class Roles implements Authority {
   readonly admitted = new Set<PeerKey>();
   /** Admitted once, and not members any more. */
   readonly ejected = new Set<PeerKey>();
+  readonly forgotten = new Set<PeerKey>();
   readonly terms = new Map<PeerKey, HostTerms>();
   termsOf = (peer: PeerKey): HostTerms => this.terms.get(peer) ?? noTerms;
   isAdmin = (peer: PeerKey): boolean => this.appointed.has(peer) && !this.dismissed.has(peer);
@@ -29,5 +30,6 @@ export class Roles implements Authority {
     Array.from(this.admitted.difference(this.ejected), (peer) => ({ peer }));
   dismissals = (): ReadonlyMap<PeerKey, string> =>
     new Map(Array.from(this.dismissed, (peer) => [peer, peer.slice(0, 32)]));
+  missedDepartureOf = (peer: PeerKey): boolean => this.forgotten.has(peer);
   wasMember = (peer: PeerKey): boolean => this.admitted.has(peer);
 }

@@ -8,8 +8,11 @@ import { contentBytesMax } from "../../gossip/signed-record.ts";
 import { clusterNameRefusal, mayBecomeNode, nodeKeyRefusal } from "./clusters.ts";
 import type { AdmissionRequest } from "./credentials.ts";
 import { adminForNotices, decidingAdmin } from "./deciding-admin.ts";
+import { hasForgettableTerms, isForgettable } from "./floor.ts";
+import { nextFloor } from "./forgetting.ts";
 import { isHostName } from "./host-name.ts";
 import { invitationKeys, isInvited } from "./invitation.ts";
+import { isJoinTimeOf, isRecent } from "./join-time.ts";
 import type { MemberRecords } from "./member-records.ts";
 import { type AdminRequest, done, doneWith, type MembersReply, type NamedPeer, refused } from "./members-types.ts";
 import type { Membership, OpenInvitation } from "./membership.ts";
@@ -171,6 +174,7 @@ export class Admin {
     if (this.#membership.standingOf(request.peer).state !== "unknown") return;
     if (!isInvited(crypto, mesh.recoveryKey, request.peer, request)) return;
     if (this.#membership.shortIds.isTaken(request.peer)) return;
+    if (mesh.needsJoinTime(invitation) && !this.#isFresh(request)) return;
     const { notice } = request;
     // A host that has left needs a new notice. Members have seen the token's signature, and could otherwise replay it
     // to admit the host while it is powered off.
@@ -185,6 +189,11 @@ export class Admin {
       ? this.#returnOf(host, invitation)
       : { ...admissionOf(host, seconds), terms: invitation.terms };
     this.#sign([{ ...admission, invitation: invitation.key, sequence: notice?.sequence ?? 0 }, ...used]);
+  }
+
+  #isFresh({ peer, time }: AdmissionRequest): boolean {
+    const { crypto, mesh, seconds } = this.#context;
+    return time !== undefined && isRecent(time, seconds) && isJoinTimeOf(crypto, peer, mesh.recoveryKey, time);
   }
 
   #decidesAbout(invitation: OpenInvitation): boolean {
@@ -220,8 +229,10 @@ export class Admin {
    * admitted another host in its place. A token for one host must not end up with two members that way.
    */
   #mayRenew({ peer, invitation }: HostStatement): boolean {
-    if (adminForNotices(this.#membership, peer) === this.#self) return true;
-    return this.#membership.invitations().some(({ key, uses }) => key === invitation && uses > 1);
+    const open = this.#membership.invitations().find(({ key }) => key === invitation);
+    // Without this check, an admin that was restored from a backup would readmit a host that departed long ago.
+    if (!open || open.expires <= this.#context.seconds) return false;
+    return open.uses > 1 || adminForNotices(this.#membership, peer) === this.#self;
   }
 
   /** Whether the host signed the notice, and no admin has honoured this notice or a later one. */
@@ -277,6 +288,12 @@ export class Admin {
   ejectGone(peers: readonly PeerKey[]): void {
     const nameOf = (peer: PeerKey) => this.#membership.nameOf(peer);
     this.#sign(peers.map((peer) => this.#ejectionOf({ peer, name: nameOf(peer) }, this.#releaseSecondsOf(peer), true)));
+  }
+
+  /** Makes the mesh forget the ephemeral hosts that departed long ago, except for those that the ring still needs. */
+  forgetDeparted(neededByRing: ReadonlySet<PeerKey>): void {
+    const floor = nextFloor(this.#context.mesh, this.#self, neededByRing, this.#context.seconds);
+    if (floor) this.#sign([floor]);
   }
 
   #invite({
@@ -419,8 +436,13 @@ export class Admin {
     const own = this.#membership.statementsAbout(host.peer).find(({ statement }) => statement.author === this.#self)
       ?.statement.value;
     // A repeated ejection must not extend the quarantine of the host's addresses.
-    if (!own?.ejected || own.releaseSeconds > host.releaseSeconds || own.keepsToken !== keepsToken)
-      this.#sign([ejection]);
+    if (
+      !own?.ejected ||
+      own.releaseSeconds > host.releaseSeconds ||
+      own.keepsToken !== keepsToken ||
+      isForgettable(own)
+    )
+      this.#sign([hasForgettableTerms(ejection) ? { ...ejection, pinned: true } : ejection]);
     return cancelled.ok
       ? done
       : refused(cancelled.code, `${host.name} is ejected, but its token is still valid: ${cancelled.message}`);
@@ -454,8 +476,9 @@ export class Admin {
       return refused("NOT_AN_ADMIN", `cannot dismiss ${this.#membership.nameOf(stranger)}: it is not an admin`);
     const wasDismissed = this.#membership.dismissals().has(this.#self);
     this.#context.write(recoveryKey, [this.#ownAppointment()]);
-    // The dismissal deleted this host's list of invitations, so any older list could now be replayed in its place.
-    if (wasDismissed) this.#sign([this.#invitationsWith(() => [])]);
+    // The dismissal deleted this host's invitations and floor, so older lists and admissions could now be replayed.
+    if (wasDismissed)
+      this.#sign([this.#invitationsWith(() => []), { kind: "floor", below: 1_000 * seconds, kept: new Set() }]);
     const dismissed = new Set(dismiss.filter((peer) => this.#membership.isAdmin(peer)));
     if (dismissed.size === 0) return done;
     const succession = { self: this.#self, dismissed, present, seconds };

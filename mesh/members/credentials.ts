@@ -6,6 +6,7 @@ import { decodeSafely, plain } from "../../base/bytes.ts";
 import { members as wire } from "../../base/generated/members.js";
 import { keyBytes, type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { isPrintable } from "../../base/printable.ts";
+import type { JoinTime } from "./join-time.ts";
 import type { Notice } from "./notice.ts";
 import { hostNameBytesMax } from "./statement.ts";
 
@@ -21,6 +22,7 @@ export interface Credentials {
   readonly invitation: ShownInvitation | undefined;
   /** The request to return. Only an ephemeral host that comes back after leaving presents it. */
   readonly notice?: Notice | undefined;
+  readonly time?: JoinTime | undefined;
 }
 
 /**
@@ -32,41 +34,49 @@ export interface AdmissionRequest extends ShownInvitation {
   readonly name: string;
   readonly ejects?: boolean;
   readonly notice?: Notice | undefined;
+  readonly time?: JoinTime | undefined;
 }
 
-export function encodeCredentials({ records, invitation, notice }: Credentials): Uint8Array {
+export function encodeCredentials({ records, invitation, notice, time }: Credentials): Uint8Array {
   const shown = invitation && { invitation: keyBytes(invitation.invitation), signature: invitation.signature };
-  return plain(wire.Credentials.encode({ records, ...shown, ...(notice && { notice }) }).finish());
+  return plain(
+    wire.Credentials.encode({ records, ...shown, ...(notice && { notice }), ...(time && { time }) }).finish(),
+  );
 }
 
 /** Decodes credentials. Invalid bytes yield empty credentials. */
 export function decodeCredentials(bytes: Uint8Array): Credentials {
   const decoded = decodeSafely(bytes, (input) => wire.Credentials.decode(input));
   if (!decoded.ok) return { records: new Uint8Array(0), invitation: undefined };
-  const { records, invitation, signature, notice } = decoded.value;
-  return { records: plain(records), invitation: shownIn(invitation, signature), ...noticeIn(notice) };
+  const { records, invitation, signature, notice, time } = decoded.value;
+  return { records: plain(records), invitation: shownIn(invitation, signature), ...noticeIn(notice), ...timeIn(time) };
 }
 
 export function encodeAdmissionRequest(request: AdmissionRequest): Uint8Array {
-  const { peer, name, invitation, signature, ejects, notice } = request;
+  const { peer, name, invitation, signature, ejects, notice, time } = request;
   const fields = { key: keyBytes(peer), name, invitation: keyBytes(invitation), signature, ...(ejects && { ejects }) };
-  return plain(wire.AdmissionRequest.encode({ ...fields, ...(notice && { notice }) }).finish());
+  return plain(wire.AdmissionRequest.encode({ ...fields, ...(notice && { notice }), ...(time && { time }) }).finish());
 }
 
 /** Returns undefined if the bytes are not a valid request. */
 export function decodeAdmissionRequest(bytes: Uint8Array): AdmissionRequest | undefined {
   const decoded = decodeSafely(bytes, (input) => wire.AdmissionRequest.decode(input));
   if (!decoded.ok) return undefined;
-  const { key, name, invitation, signature, ejects, notice } = decoded.value;
+  const { key, name, invitation, signature, ejects, notice, time } = decoded.value;
   const shown = shownIn(invitation, signature);
   if (shown === undefined || key.length !== 32 || !isPrintable(name, hostNameBytesMax)) return undefined;
-  return { peer: peerKeyOf(key), name, ...shown, ...(ejects && { ejects }), ...noticeIn(notice) };
+  return { peer: peerKeyOf(key), name, ...shown, ...(ejects && { ejects }), ...noticeIn(notice), ...timeIn(time) };
 }
 
 function noticeIn(decoded: wire.Notice.$Properties | null | undefined): { readonly notice?: Notice } {
   if (!decoded?.sequence || decoded.signature?.length !== 64) return {};
   const { sequence, leaves, signature } = decoded;
   return { notice: { sequence, leaves: leaves === true, signature: plain(signature) } };
+}
+
+function timeIn(decoded: wire.JoinTime.$Properties | null | undefined): { readonly time?: JoinTime } {
+  if (decoded?.signature?.length !== 64) return {};
+  return { time: { seconds: decoded.seconds ?? 0, signature: plain(decoded.signature) } };
 }
 
 function shownIn(invitation: Uint8Array, signature: Uint8Array): ShownInvitation | undefined {

@@ -1,7 +1,13 @@
 /** Tests which admin honours a token for many hosts, and how ephemeral hosts leave, return and are ejected while an admin is off. */
 import { expect, test } from "vitest";
+import { toHex } from "../../base/bytes.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
-import { type AdmissionRequest, decodeAdmissionRequest, encodeAdmissionRequest } from "./credentials.ts";
+import {
+  type AdmissionRequest,
+  decodeAdmissionRequest,
+  decodeCredentials,
+  encodeAdmissionRequest,
+} from "./credentials.ts";
 import { signNotice } from "./notice.ts";
 import type { Terms } from "./terms.ts";
 import { ejection, Host, inviteOn, joined, recoveryKey, settle, unixMs, withTwoAdmins } from "./testing/host.ts";
@@ -293,4 +299,148 @@ test("the addresses wait for the admin that admitted the host, or for its dismis
   const { issuer, other, takersAfterTwoDays } = ejectedBySubstitute();
   other.request({ kind: "recover", recoveryKey, dismiss: [issuer.key] });
   expect(takersAfterTwoDays()).toEqual(["h2"]);
+});
+
+/** A host that has left through the issuer, with backups of both from before that. Its token is valid for 10 days. */
+function departedHost() {
+  const mesh = meshWithToken(5, ephemeral);
+  const { issuer, other, member, together, deliver, worker, powerOff, newHost } = mesh;
+  const { invitation, time } = decodeCredentials(newHost(4).members.credentials());
+  const [living, host] = [worker(5, issuer), worker(4, issuer)];
+  settle([issuer, other, member]);
+  const backups = new Map([issuer, host].map((each) => [each, new Map(each.disk)]));
+  const restore = (each: Host) => {
+    each.disk = new Map(backups.get(each));
+    each.launch();
+  };
+  /** The admins run for some days. `member` hears nothing of it. */
+  const passDays = (days: number, admins = [issuer, other]) => {
+    together([...admins, living]);
+    together([...admins, living], days * dayMs);
+    for (const from of admins) for (const to of [...admins, living]) to.exchange(from);
+  };
+  const notice = powerOff(host, issuer);
+  deliver(issuer, notice);
+  const firstRequest = { peer: host.key, name: host.name, ...invitation!, time };
+  return { ...mesh, living, host, restore, passDays, firstRequest };
+}
+
+test("after a week no store has a trace of a departed host, and an older living host stays", () => {
+  const { issuer, other, living, host, passDays } = departedHost();
+  const traces = ({ disk }: Host) =>
+    [...disk].filter(([key, value]) => key.includes("grace-end") || toHex(value).includes(host.key)).length;
+  passDays(6);
+  expect([issuer, other].map(traces)).toEqual([2, 1]);
+  passDays(1);
+  expect([issuer, other].map(traces)).toEqual([0, 0]);
+  expect(other.launch().isMember(living.key)).toBe(true);
+});
+
+test("an admin forgets no host that the ring needs, and none while it is alone or unsure of its ring", () => {
+  const { issuer, host, together, passDays } = departedHost();
+  together([issuer]);
+  together([issuer], 8 * dayMs);
+  const isKnownWith = (needed: Host["neededByRing"]) => {
+    issuer.neededByRing = needed;
+    passDays(1);
+    return issuer.members.wasMember(host.key);
+  };
+  expect([new Set([host.key]), undefined, new Set([])].map(isKnownWith)).toEqual([true, true, false]);
+});
+
+test("a forgotten host's backup gets in neither directly nor through a host that was offline for a year", () => {
+  const { issuer, member, host, restore, passDays, dial } = departedHost();
+  passDays(365);
+  restore(host);
+  const credentials = host.members.credentials();
+  expect([member, issuer].map(({ members }) => members.whyRefuse(host.key, credentials))).toEqual([
+    undefined,
+    "not-a-member",
+  ]);
+  host.meet(issuer);
+  const proof = issuer.members.refusalProof(host.key, credentials);
+  host.take(host.members.step(0, { kind: "credentials", peer: issuer.key, name: "", credentials: proof }));
+  expect(host.members.isMember(host.key), "the refusal tells the host").toBe(false);
+  issuer.exchange(member);
+  member.exchange(issuer);
+  expect([dial(host, issuer), dial(host, member)]).toEqual([false, false]);
+  expect([member.members.formerMembers(), member.members.missedDepartureOf(host.key)]).toEqual([[host.key], true]);
+});
+
+test("a restored admin revives a forgotten host neither by a renewal nor by a newer floor", () => {
+  const { issuer, other, host, restore, passDays, together, deliver, firstRequest } = departedHost();
+  passDays(365);
+  restore(issuer);
+  together([issuer, host]);
+  deliver(issuer, {
+    ...firstRequest,
+    notice: signNotice(crypto, host.identity, recoveryKey.key, { sequence: 9, leaves: false }),
+  });
+  // The admin ejects its other ephemeral host and forgets it, with a floor that keeps `host`.
+  for (const days of [1, 8]) together([issuer, host], days * dayMs);
+  expect(issuer.states().slice(3)).toEqual(["h4 member"]);
+  for (let round = 0; round < 2; round++) settle([other, issuer]);
+  expect([issuer, other].map(({ members }) => members.isMember(host.key))).toEqual([false, false]);
+});
+
+test("a forgotten host returns with a valid token and a correct clock, but not by a replayed request", () => {
+  const { issuer, host, passDays, together, deliver, dial, firstRequest } = departedHost();
+  passDays(8);
+  const redated = { ...firstRequest.time!, seconds: (unixMs + 8 * dayMs) / 1_000 };
+  for (const time of [firstRequest.time, redated, undefined]) deliver(issuer, { ...firstRequest, time });
+  expect(issuer.members.wasMember(host.key)).toBe(false);
+  const late = host.launch().credentials();
+  expect(issuer.members.whyRefuse(host.key, late)).toBe("invitation-expired");
+  expect(issuer.members.expiryText(late)).toContain("the clock of the joining host shows 2027-01-15");
+  together([host]);
+  expect(issuer.members.whyRefuse(host.key, host.members.credentials())).toBe("admission-pending");
+  expect(dial(host, issuer)).toBe(true);
+});
+
+test.each(["ejected", "ejected after its timeout", "confined"])(
+  "a host that a user %s is never forgotten",
+  (action) => {
+    const { issuer, worker, passDays } = departedHost();
+    const host = worker(6, issuer);
+    if (action === "ejected after its timeout") passDays(1);
+    if (action === "confined") issuer.request({ kind: "confine", peer: host.key, name: host.name, networks: [robots] });
+    else issuer.request({ ...ejection(host), releaseSeconds: 86_400, keepsToken: true });
+    for (const days of [1, 365]) passDays(days);
+    expect(issuer.states()).toContain("h6 ejected");
+  },
+);
+
+test("the statement that replaces a user's ejection is kept too, because the ejection could be replayed", () => {
+  const { issuer, worker, passDays } = departedHost();
+  const host = worker(6, issuer);
+  issuer.request({ ...ejection(host), keepsToken: true });
+  issuer.request({ kind: "admit", peer: host.key, name: host.name });
+  for (const days of [1, 365]) passDays(days);
+  expect(issuer.states()).toContain("h6 ejected");
+});
+
+test("an ejection stays until the admin that admitted the host has voided its admission", () => {
+  const { issuer, other, member, together } = ejectedBySubstitute();
+  together([other, member], 365 * dayMs);
+  expect(other.states()).toContain("h4 ejected");
+  for (let week = 0; week < 4; week++) {
+    together([issuer, other, member], 7 * dayMs);
+    issuer.exchange(other);
+    other.exchange(issuer);
+    expect(other.states()).not.toContain("h4 member");
+  }
+  expect(other.states()).not.toContain("h4 ejected");
+});
+
+test("a dismissed admin's second appointment does not revive the hosts that its successor has forgotten", () => {
+  const { issuer, other, member, host, passDays } = departedHost();
+  const admission = decodeCredentials(host.members.credentials()).records;
+  other.exchange(issuer);
+  other.request({ kind: "recover", recoveryKey, dismiss: [issuer.key] });
+  for (const days of [0, 8]) passDays(days);
+  for (const each of [issuer, other]) each.launch({}, unixMs + 9 * dayMs);
+  expect(issuer.request({ kind: "recover", recoveryKey, dismiss: [] })).toBe("done");
+  other.exchange(issuer);
+  other.take(other.members.step(0, { kind: "merge", payload: admission }));
+  expect([host, member].map(({ key }) => other.members.wasMember(key))).toEqual([false, true]);
 });

@@ -3,6 +3,7 @@
 import type { PeerKey } from "../../base/host-id.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { MemberRecord, Membership, Standing } from "./membership.ts";
+import { isAboutHost } from "./statement.ts";
 
 /** Records older than this cause no events, because a host that joins receives the whole history of the mesh. */
 const recentSeconds = 3_600;
@@ -19,7 +20,7 @@ export class MemberEvents {
   /** Returns the events for the state changes that the `added` records caused. `seconds` is the current Unix time. */
   after(membership: Membership, added: readonly MemberRecord[], seconds: number): readonly EventOutput[] {
     return added.flatMap(({ value }) => {
-      if (value.kind === "invitations") return [];
+      if (!isAboutHost(value)) return [];
       const { peer, name, at } = value;
       const before = this.#states.get(peer) ?? "unknown";
       const standing = membership.standingOf(peer);
@@ -35,6 +36,10 @@ export class MemberEvents {
       else if (state === "member" && before !== "admin") events.push(event("info", "host-admitted", facts));
       return events;
     });
+  }
+
+  forget(peer: PeerKey): void {
+    this.#states.delete(peer);
   }
 
   #note(peer: PeerKey, { state }: Standing): void {

@@ -28,11 +28,13 @@ import {
   signRecord,
   versionMax,
 } from "../../gossip/signed-record.ts";
+import { floorsOf, hasForgettableTerms, isForgettable, voids } from "./floor.ts";
 import { type MemberRecord, Membership } from "./membership.ts";
 import {
   adminKeyOf,
   decodeStatement,
   encodeStatement,
+  type Invitation,
   isDismissal,
   keyOf,
   membersKind,
@@ -50,6 +52,8 @@ export interface MembersDeps {
   readonly isLive?: (peer: PeerKey) => boolean;
   /** Whether a host, which may be this host, is a prepared admin that must not sign yet (prepared-wait.ts). */
   readonly isWaitingAdmin?: (host: PeerKey) => boolean;
+  /** Returns the hosts that the address ring depends on. While that is undefined, this admin forgets no host. */
+  readonly neededByRing?: () => ReadonlySet<PeerKey> | undefined;
 }
 
 interface Dismissal {
@@ -183,10 +187,31 @@ export class MemberRecords {
     return (decodeRecords(payload) ?? []).some((bytes) => {
       const record = openRecord(this.#crypto, bytes);
       const statement = record && decodeStatement(record.content);
-      if (!record || !statement?.ok) return false;
-      const [known] = this.records.at(keyOf(record.author, statement.value));
+      if (!record || !statement?.ok || this.#floorOver(record, statement.value)) return false;
+      const [known] = this.records.at(keyOf(record.author, statement.value, record.version));
       return known === undefined || known.version < record.version;
     });
+  }
+
+  /** Returns a floor that voids a statement about `peer` in the payload. Signatures are not checked. */
+  floorAgainst(peer: PeerKey, payload: Uint8Array): MemberRecord | undefined {
+    for (const bytes of decodeRecords(payload) ?? []) {
+      const record = openRecord(this.#crypto, bytes);
+      const statement = record && decodeStatement(record.content);
+      if (record && statement?.ok && statement.value.kind === "host" && statement.value.peer === peer)
+        return this.#floorOver(record, statement.value);
+    }
+    return undefined;
+  }
+
+  #floorOver({ author, version }: Envelope, statement: Statement): MemberRecord | undefined {
+    return floorsOf(this.records, author).find(({ value }) => isForgettable(statement) && voids(value, version));
+  }
+
+  /** Whether the mesh may have forgotten hosts of the invitation, so that a join needs a signed time (join-time.ts). */
+  needsJoinTime(invitation: Invitation): boolean {
+    if (!hasForgettableTerms(invitation)) return false;
+    return this.membership.appointments().some(({ value }) => floorsOf(this.records, value.peer).length > 0);
   }
 
   #merge(payload: Uint8Array): RecordChanges<Statement> {

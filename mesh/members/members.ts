@@ -29,8 +29,10 @@ import {
 import { AdmissionPause, adminForNotices, decidingAdmin } from "./deciding-admin.ts";
 import { Departure } from "./departure.ts";
 import { MemberEvents } from "./events.ts";
+import { FloorTimer } from "./forgetting.ts";
 import { GracePeriods } from "./grace-periods.ts";
 import { invitationKeys, signInvitation } from "./invitation.ts";
+import { signJoinTime } from "./join-time.ts";
 import {
   handshakeSecretOf,
   MemberRecords,
@@ -100,6 +102,9 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   readonly #absences = new Absences();
   readonly #admissionPause = new AdmissionPause();
   readonly #departure: Departure;
+  readonly #floorTimer = new FloorTimer();
+  /** The hosts whose admission a floor has voided since the launch, before this host heard that they had departed. */
+  readonly #missedDepartures = new Set<PeerKey>();
   readonly #gracePeriods: GracePeriods;
   readonly #limit: NetworkLimit;
   #present: ReadonlySet<PeerKey> = new Set();
@@ -157,6 +162,11 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     return this.#mesh?.membership.wasMember(peer) ?? false;
   }
 
+  /** Whether this host took the peer for a member until it learned, in this launch, that the mesh has forgotten it. */
+  missedDepartureOf(peer: PeerKey): boolean {
+    return this.#missedDepartures.has(peer) && !this.wasMember(peer);
+  }
+
   /**
    * Returns the signed name of a current or former member. Until this host is admitted, it has the name it asks for.
    */
@@ -194,7 +204,8 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
 
   /** Returns the hosts that were ejected or have left, or whose admission no longer counts. */
   formerMembers(): readonly PeerKey[] {
-    return [...(this.#mesh?.membership.hosts() ?? [])].filter((peer) => !this.isMember(peer));
+    const hosts = new Set([...(this.#mesh?.membership.hosts() ?? []), ...this.#missedDepartures]);
+    return [...hosts].filter((peer) => !this.isMember(peer));
   }
 
   /**
@@ -213,7 +224,9 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     const { proof } = this.#mesh.membership.standingOf(this.#self);
     const notice = this.#departure.notice?.leaves ? undefined : this.#signedNotice(this.#mesh);
     const invitation = this.#invitation ?? (notice && this.#departure.invitation);
-    return encodeCredentials({ records: encodeRecords(proof), invitation, notice });
+    const time =
+      invitation && signJoinTime(this.#deps.crypto, this.#options.identity, this.#mesh.recoveryKey, this.#seconds());
+    return encodeCredentials({ records: encodeRecords(proof), invitation, notice, time });
   }
 
   /**
@@ -320,6 +333,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
       this.isAdmin(this.#self)
     )
       this.#adminOf(this.#mesh).acceptDeferred();
+    if (this.#floorTimer.takeDue(now, this.#present.size > 1)) this.#forgetDeparted();
     if (this.#mesh) this.#advanceDeparture(this.#mesh);
     if (this.#mesh?.membership.presentAdmins(this.#present).length) this.#adminHeardAt = now;
     return this.#outputs;
@@ -373,6 +387,11 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
         : undefined,
     );
     if (!this.#mesh) this.#changeTo(this.#emptyMesh(join.recoveryKey));
+  }
+
+  #forgetDeparted(): void {
+    const needed = this.isAdmin(this.#self) && this.#deps.neededByRing?.();
+    if (this.#mesh && needed) this.#adminOf(this.#mesh).forgetDeparted(needed);
   }
 
   #admitSelf(password: Identity): void {
@@ -507,10 +526,10 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
 
   #credentialsShown(peer: NamedPeer, credentials: Uint8Array): void {
     if (!this.#mesh) return;
-    const { records, invitation, notice } = decodeCredentials(credentials);
+    const { records, invitation, notice, time } = decodeCredentials(credentials);
     if (records.length > 0) this.#merge(this.#next ? records : withoutDismissed(this.#mesh, records));
     const isUnknown = this.#mesh.membership.standingOf(peer.peer).state === "unknown";
-    if (invitation && isUnknown) this.#askForAdmission(this.#mesh, { ...peer, ...invitation, notice });
+    if (invitation && isUnknown) this.#askForAdmission(this.#mesh, { ...peer, ...invitation, notice, time });
   }
 
   /** Passes the request to the admin that decides about the invitation. */
@@ -671,6 +690,11 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   #noticed({ added, removed, writes }: RecordChanges<Statement>): void {
     if (!this.#mesh || writes.length === 0) return;
     this.#outputs.push({ kind: "persist", writes });
+    for (const { author, value } of removed) {
+      if (value.kind !== "host" || this.wasMember(value.peer)) continue;
+      this.#events.forget(value.peer);
+      if (this.isAdmin(author) && !value.ejected && !value.left) this.#missedDepartures.add(value.peer);
+    }
     if ([...added, ...removed].some(({ value }) => value.kind !== "invitations"))
       this.#membersChanged(this.#mesh, added);
   }

@@ -12,6 +12,7 @@ import { maxOf } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { SignedRecord } from "../../gossip/record-set.ts";
+import { hasForgettableTerms, isForgettable } from "./floor.ts";
 import { freeName } from "./host-name.ts";
 import { ShortIds } from "./short-ids.ts";
 import {
@@ -79,6 +80,7 @@ export class Membership {
 
   #index(record: MemberRecord, isAdded: boolean): void {
     const { author, value } = record;
+    if (value.kind === "floor") return;
     this.#open = undefined;
     if (value.kind === "invitations") put(this.#invitations, author, isAdded && value);
     else if (value.kind === "admin") {
@@ -115,7 +117,7 @@ export class Membership {
     return state === "admin" || state === "member";
   }
 
-  /** Whether any record about the host exists. A dismissal deletes those that the successor did not adopt. */
+  /** Whether any record about the host exists. A floor deletes records, and so does the dismissal of their author. */
   wasMember(peer: PeerKey): boolean {
     return this.wasAdmin(peer) || this.#statements.has(peer);
   }
@@ -182,13 +184,17 @@ export class Membership {
   }
 
   /** Returns the invitation and terms that the next statement about a host must repeat. */
-  originOf(peer: PeerKey): Pick<HostStatement, "invitation" | "terms" | "revision" | "sequence"> {
+  originOf(peer: PeerKey): Pick<HostStatement, "invitation" | "terms" | "revision" | "sequence" | "pinned"> {
     const statements = this.#statementsWithTerms(peer).map(({ value }) => value);
+    const terms = newestTerms(statements);
+    // If a forgettable statement replaced a lasting one, the lasting one could be replayed after the next floor.
+    const isLasting = this.statementsAbout(peer).some(({ statement }) => !isForgettable(statement.value));
     return {
       invitation: statements.toSorted((a, b) => b.sequence - a.sequence).find(({ invitation }) => invitation)
         ?.invitation,
       sequence: this.sequenceOf(peer),
-      terms: newestTerms(statements),
+      terms,
+      ...(isLasting && hasForgettableTerms({ terms }) && { pinned: true }),
       revision: revisionOf(statements),
     };
   }

@@ -4,7 +4,11 @@ import type { RefusalCode } from "../../crypto/refusal.ts";
 import { authorOf, decodeRecords, encodeRecords } from "../../gossip/signed-record.ts";
 import { mayBecomeNode } from "./clusters.ts";
 import { decodeCredentials, encodeCredentials } from "./credentials.ts";
+import { isRecent } from "./join-time.ts";
 import type { MemberRecords } from "./member-records.ts";
+
+/** A refusal must fit into a handshake frame (mesh/wire.ts). A floor of this size keeps about 500 statements. */
+const floorBytesMax = 4_200;
 
 /**
  * Returns why the peer may not connect, or undefined if it may. `credentials` come from the peer's hello.
@@ -23,12 +27,13 @@ export function whyRefuse(
   // This host does not know the mesh's members yet, or the peer's credentials are still on their way into our records.
   // The peer dials again soon.
   if (membership.standingOf(self).state === "unknown") return "admission-pending";
-  const { records, invitation } = decodeCredentials(credentials);
+  const { records, invitation, time } = decodeCredentials(credentials);
   if (mesh.admitsDirectly(peer, records)) return undefined;
   const open = invitation && membership.invitation(invitation.invitation);
   if (open && membership.shortIds.isTaken(peer)) return "duplicate-id";
   const cluster = open?.terms.cluster;
   if (cluster !== undefined && !mayBecomeNode(membership, peer, cluster)) return "not-a-member";
+  if (open && mesh.needsJoinTime(open) && !isRecent(time, secondsOn(open.issuer))) return "invitation-expired";
   // The expiry is judged by the issuer's clock, because that clock has set it.
   if (open) return open.expires > secondsOn(open.issuer) ? "admission-pending" : "invitation-expired";
   if (invitation) return "invitation-invalid";
@@ -39,28 +44,32 @@ export function whyRefuse(
  * Returns the message for an expired invitation, with the expiry by the issuer's clock and this host's time `seconds`.
  * The message names no host, because the peer that receives it is not a member.
  */
-export function expiryText(
-  { membership }: MemberRecords,
-  credentials: Uint8Array,
-  seconds: number,
-): string | undefined {
-  const shown = decodeCredentials(credentials).invitation;
-  const open = shown && membership.invitation(shown.invitation);
+export function expiryText(mesh: MemberRecords, credentials: Uint8Array, seconds: number): string | undefined {
+  const { invitation: shown, time: joinTime } = decodeCredentials(credentials);
+  const open = shown && mesh.membership.invitation(shown.invitation);
   if (!open) return undefined;
   const time = (unixTime: number) => `${new Date(1_000 * unixTime).toISOString().slice(0, 19).replace("T", " ")} UTC`;
+  if (mesh.needsJoinTime(open) && !isRecent(joinTime, seconds))
+    return `the request to join has expired: the clock of the joining host shows ${time(joinTime?.seconds ?? 0)}, and that of the refusing host ${time(seconds)}`;
   return `the invitation expired at ${time(open.expires)} by the clock of the admin that made it; the clock of the refusing host shows ${time(seconds)}`;
 }
 
 /**
- * Returns the records that prove a refusal to the peer, encoded as credentials: its ejection, and dismissals of the
- * peer or of the admin that admitted it. The result is empty if there are no such records.
+ * Returns the records that prove a refusal to the peer, encoded as credentials: its ejection or the floor that voids
+ * its admission, and dismissals of the peer or of its admin. The result is empty if there are no such records.
  */
-export function refusalProof({ membership }: MemberRecords, peer: PeerKey, credentials: Uint8Array): Uint8Array {
-  const signers = new Set(decodeRecords(decodeCredentials(credentials).records)?.map(authorOf));
+export function refusalProof(mesh: MemberRecords, peer: PeerKey, credentials: Uint8Array): Uint8Array {
+  const { membership } = mesh;
+  const shown = decodeCredentials(credentials).records;
+  const floor = mesh.floorAgainst(peer, shown);
+  const floors = floor && floor.bytes.length <= floorBytesMax ? [floor] : [];
+  const signers = new Set(decodeRecords(shown)?.map(authorOf));
   const dismissals = membership
     .appointments()
     .filter(({ value }) => value.dismissed && (value.peer === peer || signers.has(value.peer)));
-  const records = membership.isMember(peer) ? [] : [...new Set([...membership.standingOf(peer).proof, ...dismissals])];
+  const records = membership.isMember(peer)
+    ? []
+    : [...new Set([...membership.standingOf(peer).proof, ...dismissals, ...floors])];
   if (records.length === 0) return new Uint8Array(0);
   return encodeCredentials({ records: encodeRecords(records), invitation: undefined });
 }

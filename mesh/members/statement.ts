@@ -5,6 +5,7 @@
  *   host          by an admin: a host is admitted, is ejected, or has left.
  *                 By the recovery key: a host has admitted itself (password.ts)
  *   invitations   by an admin: its open invitations, and those of others that it cancelled
+ *   floor         by an admin: its old statements about ephemeral hosts are void (floor.ts)
  *
  * The versions of one author rise with each record, so its oldest records are those with the lowest version.
  */
@@ -15,15 +16,26 @@ import { failed, ok, type Result } from "../../base/error.ts";
 import { members as wire } from "../../base/generated/members.js";
 import { keyBytes, type PeerKey } from "../../base/host-id.ts";
 import { printable } from "../../base/printable.ts";
-import { caseOf, encodeAs, keyField, listOf, printableUpTo, readCase } from "../../base/wire-fields.ts";
+import {
+  caseOf,
+  encodeAs,
+  keyField,
+  listOf,
+  numberIn,
+  printableUpTo,
+  readCase,
+  unlessDefault,
+} from "../../base/wire-fields.ts";
 import type { RecordKind } from "../../gossip/record-set.ts";
+import { versionMax } from "../../gossip/signed-record.ts";
+import { type FloorStatement, floorCovering, floorsLimit, keptMax } from "./floor.ts";
 import { noTerms, termsField, termsOut } from "./terms.ts";
 
 export type AdminStatement = Readonly<v.InferOutput<typeof statements.admin>>;
 export type HostStatement = Readonly<v.InferOutput<typeof statements.host>>;
 export type InvitationsStatement = Readonly<v.InferOutput<typeof statements.invitations>>;
 export type Invitation = Readonly<InvitationsStatement["open"][number]>;
-export type Statement = AdminStatement | HostStatement | InvitationsStatement;
+export type Statement = AdminStatement | HostStatement | InvitationsStatement | FloorStatement;
 export type InvitationsChange = (open: readonly Invitation[]) => readonly Invitation[];
 
 export const membersKindName = "member";
@@ -44,8 +56,8 @@ const adminsLimit = { group: "admins", records: adminsMax, bytes: 65_536 };
 export const statementsMax = 131_072;
 export const admissionsMax = statementsMax / 2;
 /**
- * The most keys that one invitation for a cluster or for ephemeral hosts admits in its life. The limit keeps a thief of
- * the token from using up the `admissionsMax` hosts that an admin can admit.
+ * The most keys that one invitation for a cluster or for ephemeral hosts admits, not counting forgotten hosts. The
+ * limit keeps a thief of the token from using up the `admissionsMax` hosts that an admin can admit.
  */
 export const clusterKeysMax = admissionsMax / 4;
 /**
@@ -65,14 +77,18 @@ export function membersKind(recoveryKey: PeerKey): RecordKind<Statement> {
       const statement = decodeStatement(content);
       if (!statement.ok) return statement;
       if (!maySign(author === recoveryKey, statement.value)) return failed("author");
-      return ok({ key: keyOf(author, statement.value), value: statement.value });
+      if (statement.value.kind === "floor" && statement.value.below > version) return failed("floor");
+      return ok({ key: keyOf(author, statement.value, version), value: statement.value });
     },
     // A dismissed admin keeps its key and chooses its own dates, so none of its statements are stored.
     mayWrite: ({ author }, set) =>
       author === recoveryKey || set.at(adminKeyOf(author)).some(({ value }) => !isDismissal(value)),
     rivalsMax: 1,
-    limit: ({ author, value }) =>
-      value.kind === "admin" ? adminsLimit : { group: author, records: statementsMax, bytes: authorBytesMax },
+    covering: floorCovering(),
+    limit({ author, value }) {
+      if (value.kind === "floor") return floorsLimit(author);
+      return value.kind === "admin" ? adminsLimit : { group: author, records: statementsMax, bytes: authorBytesMax };
+    },
   };
 }
 
@@ -150,7 +166,12 @@ export function invitationsKeyOf(admin: PeerKey): string {
   return `invitations/${admin}`;
 }
 
-export function keyOf(author: PeerKey, statement: Statement): string {
+export function isAboutHost(statement: Statement): statement is AdminStatement | HostStatement {
+  return statement.kind === "admin" || statement.kind === "host";
+}
+
+/** Returns the key of a record in the record set. `version` matters only for a floor. */
+export function keyOf(author: PeerKey, statement: Statement, version = 0): string {
   switch (statement.kind) {
     case "admin":
       return adminKeyOf(statement.peer);
@@ -158,6 +179,8 @@ export function keyOf(author: PeerKey, statement: Statement): string {
       return `host/${statement.peer}/${author}`;
     case "invitations":
       return invitationsKeyOf(author);
+    case "floor":
+      return `floor/${author}/${version}`;
   }
 }
 
@@ -170,6 +193,7 @@ export function encodeStatement(statement: Statement): Uint8Array {
 }
 
 function fieldsOf(statement: Statement): object {
+  if (statement.kind === "floor") return { below: statement.below, kept: [...statement.kept] };
   if (statement.kind === "invitations") {
     const fields = (listed: Invitation) => ({ ...listed, key: keyBytes(listed.key), terms: termsOut(listed.terms) });
     return { open: statement.open.map(fields), cancelled: statement.cancelled.map(fields) };
@@ -187,6 +211,7 @@ const invitations = listOf(
   v.object({ key: keyField, uses: v.number(), expires: v.number(), terms: termsField }),
   invitationsMax,
 );
+const versionField = v.pipe(numberIn(0, versionMax), v.integer());
 const statements = {
   admin: v.pipe(
     caseOf("admin", { ...aboutHost, dismissed: v.boolean() }),
@@ -213,10 +238,19 @@ const statements = {
       sequence: v.number(),
       /** Whether the host has left the mesh by its own notice. Unlike an ejected host, it may return. */
       left: v.boolean(),
+      /** For an ephemeral host: true if no floor voids this statement (floor.ts). */
+      pinned: unlessDefault(v.boolean()),
     }),
     v.transform(({ key, ...others }) => ({ peer: key, ...others })),
   ),
   invitations: caseOf("invitations", { open: invitations, cancelled: invitations }),
+  floor: caseOf("floor", {
+    below: versionField,
+    kept: v.pipe(
+      listOf(versionField, keptMax),
+      v.transform((versions): ReadonlySet<number> => new Set(versions)),
+    ),
+  }),
 };
 
 export function decodeStatement(bytes: Uint8Array): Result<Statement> {

@@ -5,6 +5,7 @@ import { hostIdOf } from "../../crypto/identity.ts";
 import type { MemberRecords } from "./member-records.ts";
 import type { HostStatus, MembersStatus } from "./members-types.ts";
 import type { Membership } from "./membership.ts";
+import { isAboutHost } from "./statement.ts";
 
 /** Lists the hosts and the unexpired invitations. `secondsOn` returns the Unix time by a host's clock. */
 export function statusOf(
@@ -27,7 +28,7 @@ export function statusOf(
 function hostStatus(crypto: Crypto, membership: Membership, peer: PeerKey): HostStatus | undefined {
   const { state, proof, terms } = membership.standingOf(peer);
   const record = proof.at(-1);
-  if (state === "unknown" || !record || record.value.kind === "invitations") return undefined;
+  if (state === "unknown" || !record || !isAboutHost(record.value)) return undefined;
   const name = membership.nameOf(peer);
   const { at } = record.value;
   const id = hostIdOf(crypto, keyBytes(peer));

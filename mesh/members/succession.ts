@@ -5,7 +5,7 @@
 import type { PeerKey } from "../../base/host-id.ts";
 import { abridged } from "../../base/lists.ts";
 import type { Membership } from "./membership.ts";
-import { admissionOf, type HostStatement, isDeferred, statementsMax } from "./statement.ts";
+import { admissionOf, type HostStatement, isAboutHost, isDeferred, statementsMax } from "./statement.ts";
 
 export interface Succession {
   readonly self: PeerKey;
@@ -36,7 +36,7 @@ export function successionOf(
     // The ejection of a host that was later appointed admin is kept: it has no effect only while the host is an admin.
     const ejection = statements.find(({ author, value }) => value.ejected && (author === self || dismissed.has(peer)));
     const record = ejection ?? membership.standingOf(peer).proof.at(-1);
-    if (!record || record.value.kind === "invitations") continue;
+    if (!record || !isAboutHost(record.value)) continue;
     const statement = record.value.kind === "admin" ? admissionOf(record.value, seconds) : record.value;
     const isDoubtful = (statement.ejected || statement.left) && dismissed.has(record.author) && !isDeferred(statement);
     const grace = isDoubtful ? releaseSeconds : statement.releaseSeconds;

@@ -4,12 +4,12 @@ import { type RecordVersionView, recordSets } from "../../api/barrier.ts";
 import { apiError } from "../../api/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { RecordVersion } from "../../gossip/record-set.ts";
-import { invitationsKeyOf } from "../../mesh/members/statement.ts";
+import { invitationsKeyOf, isAboutHost } from "../../mesh/members/statement.ts";
 import type { RouterCore } from "../core.ts";
 
 /**
- * How many of the newest records about ephemeral hosts count as restrictions. A mesh of CI runners ejects thousands in
- * a year, and every new runner would be asked about all of them.
+ * How many of the newest records about ephemeral hosts count as restrictions. A mesh of CI runners ejects hundreds in
+ * a week, and every new runner would be asked about all of them.
  */
 const ephemeralMax = 64;
 
@@ -51,7 +51,7 @@ export class RecordVersions {
   /** Returns the records that appoint, dismiss, admit, confine or eject these hosts. O(membership records). */
   aboutHosts(hosts: ReadonlySet<PeerKey>): readonly RecordVersionView[] {
     return [...(this.#machines.members.records?.records() ?? [])].flatMap((record) =>
-      record.value.kind !== "invitations" && hosts.has(record.value.peer) ? viewOf("members", record) : [],
+      isAboutHost(record.value) && hosts.has(record.value.peer) ? viewOf("members", record) : [],
     );
   }
 

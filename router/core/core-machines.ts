@@ -64,8 +64,9 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions) {
   };
   const isCatchingUp = (): boolean => preparedWait.isWaiting;
   const isWaitingAdmin = (host: PeerKey): boolean => preparedWait.isWaitingAdmin(host);
+  const neededByRing = (): ReadonlySet<PeerKey> | undefined => ipam.neededHosts();
   const members = new Members(
-    { crypto, durable, decodeCache, clockAheadMs, isLive, isWaitingAdmin },
+    { crypto, durable, decodeCache, clockAheadMs, isLive, isWaitingAdmin, neededByRing },
     { identity, name: options.name, ...options.membership },
   );
   const mesh = new Mesh(

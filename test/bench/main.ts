@@ -7,6 +7,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { cpus, release, totalmem } from "node:os";
 import { dirname, resolve } from "node:path";
 import { Command, InvalidArgumentError, Option } from "commander";
+import { agedJoinText, measureAgedJoin } from "./aged-join.ts";
 import { figuresText, situations } from "./bad-link/situations.ts";
 import { firstConnectionText, measureFirstConnection } from "./first-connection/measure.ts";
 import { containerMtu, underlayMtu } from "./ground.ts";
@@ -42,6 +43,7 @@ interface Options {
   readonly badLink?: true | readonly string[];
   readonly firstConnection?: true | readonly number[];
   readonly policy?: true;
+  readonly agedJoin?: number;
   readonly serverOff?: true | readonly string[];
   readonly paths?: true | readonly string[];
   readonly networks?: readonly string[];
@@ -122,6 +124,14 @@ const program = new Command("test/bench/run")
       )
       .implies({ rounds: 30 }),
   )
+  .addOption(
+    new Option(
+      "--aged-join [days]",
+      "instead: measure the CPU time of a join after so many days of 50 ephemeral hosts a day",
+    )
+      .preset("1095")
+      .argParser(whole),
+  )
   .option("--policy", "instead: measure what 1,000 network policies and 5,000 pods cost")
   .option(
     "--server-off [names]",
@@ -179,6 +189,7 @@ async function main(): Promise<number> {
   if (options.networks !== undefined) program.error("error: --networks needs --paths");
   if (options.badLink !== undefined) return measureBadLinks(options);
   if (options.firstConnection !== undefined) return measureStarts(options);
+  if (options.agedJoin !== undefined) return measureJoins(options, options.agedJoin);
   if (options.policy === true) return measurePolicies(options);
   if (options.serverOff !== undefined) return measureWithoutServer(options);
   const chosen = await chooseRows(options);
@@ -259,6 +270,16 @@ async function measureStarts(options: Options): Promise<number> {
   if (signal.aborted) return 130;
   process.stdout.write(`${machineText}; ${rounds} rounds\n\n${firstConnectionText(results)}\n`);
   save(options, { rounds, results });
+  return 0;
+}
+
+async function measureJoins(options: Options, days: number): Promise<number> {
+  const { rounds } = options;
+  const signal = interruption();
+  const joins = await measureAgedJoin(days, rounds, signal);
+  if (signal.aborted) return 130;
+  process.stdout.write(`${machineText}; ${rounds} rounds\n\n${agedJoinText(joins, days)}\n`);
+  save(options, { rounds, days, joins });
   return 0;
 }
 

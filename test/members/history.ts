@@ -62,7 +62,8 @@ export class History {
   readonly departed = new Set<SimHost>();
   /** A successor listed the attacker's host among the members, so the user saw it. */
   isAccompliceKept = false;
-  readonly #copies = new Map<SimHost, Disk>();
+  /** A backup of each host that has one. */
+  readonly copies = new Map<SimHost, Disk>();
 
   constructor(seed: number, log?: (line: string) => void) {
     this.world = new SimWorld(seededRandom(seed), log);
@@ -319,12 +320,12 @@ export class History {
 
   #breakDisk(host: SimHost): void {
     const { world } = this;
-    const copy = this.#copies.get(host);
+    const copy = this.copies.get(host);
     const kind = randomBelow(world.random, 10);
     if (kind === 0 && this.members().length > 2) {
       host.isGone = true;
       world.log(`${host.name} is lost`);
-    } else if (kind < 4) this.#copies.set(host, host.disk());
+    } else if (kind < 4) this.copies.set(host, host.disk());
     else if (kind < 6 && copy) {
       world.log(`${host.name} has an older copy of its disk`);
       host.restart(copy);

@@ -1,6 +1,7 @@
 /** The invariants of a mesh whose network works again, whatever happened before. */
 import { shuffled } from "../../base/random.ts";
 import { authorOf, decodeRecords, encodeRecords, envelopeBytes } from "../../gossip/signed-record.ts";
+import { retentionSeconds } from "../../mesh/members/forgetting.ts";
 import { changesMax, decodeStatement, membersKindName } from "../../mesh/members/statement.ts";
 import { noTerms } from "../../mesh/members/terms.ts";
 import { pick } from "../simulation/draw.ts";
@@ -44,6 +45,7 @@ function* violations(history: History): Generator<string> {
   yield* departuresWork(history);
   for (const from of history.members().slice(-2)) history.attacker.sendRequests(from, 10);
   yield* history.audit.violations;
+  yield* forgettingIsSafe(history);
 }
 
 /** Reads each disk without the product's rule: a host that stores an admin's ejection refuses that key. */
@@ -287,6 +289,55 @@ function* departuresWork(history: History): Generator<string> {
     attacker.replayAbout(worker, admin);
     if (admin.members.isMember(worker.key) !== isOn) yield `a replay undid that a host ${isOn ? "returned" : "left"}`;
   }
+}
+
+/**
+ * Weeks pass, in which one member may be offline. Forgetting changes no host's membership, and keeps what users
+ * ejected. Afterwards no old record, backup or stale member makes an up-to-date host accept a forgotten one.
+ */
+function* forgettingIsSafe(history: History): Generator<string> {
+  const { world } = history;
+  const [admin] = history.admins();
+  const worker = admin && history.inviteWorkers(admin)?.joiners[0];
+  if (!admin || !worker) return;
+  yield* settle(history);
+  const backups = new Map([...world.hosts.map((host) => [host, host.disk()] as const), ...history.copies]);
+  const sleeper = pick(world.random, history.members());
+  sleeper.isGone = sleeper !== worker && !admin.members.isAdmin(sleeper.key);
+  history.powerOff(worker);
+  yield* settle(history);
+  const known = world.hosts.filter(({ key }) => admin.members.wasMember(key));
+  const outsiders = known.filter(({ key }) => !admin.members.isMember(key));
+  const living = history.members().filter((host) => world.areConnected(admin, host));
+  // An admin that has signed a departure in another's place forgets it only after the other admin has.
+  for (let round = 0; round < 3; round++) {
+    // Two weeks outlast every token for hosts, with which a forgotten host could rightly join again.
+    world.pass(2_000 * retentionSeconds);
+    yield* settle(history);
+  }
+  const forgotten = known.filter(({ key }) => !admin.members.wasMember(key));
+  world.log(`the mesh has forgotten ${forgotten.map(({ name }) => name).join(" ")}`);
+  if (living.length > 0 && !forgotten.includes(worker)) yield `${worker.name} left weeks ago, and is not forgotten`;
+  for (const host of outsiders) if (admin.members.isMember(host.key)) yield `forgetting readmitted ${host.name}`;
+  for (const host of living) if (!admin.members.isMember(host.key)) yield `${host.name} is alive, and was dropped`;
+  for (const entry of history.ejections.values())
+    if (!history.forgotten.has(entry) && isInForce(history, admin, entry[1]) && forgotten.includes(entry[0]))
+      yield `a user ejected ${entry[0].name}, and the mesh forgot that`;
+
+  sleeper.isGone = false;
+  const restored = pick(world.random, history.members());
+  for (const host of restored === admin ? forgotten : [...forgotten, restored]) {
+    host.restart(backups.get(host));
+    host.setTime(world.nowMs);
+    world.meet(host, sleeper);
+  }
+  yield* settle(history);
+  for (const host of outsiders)
+    if (forgotten.includes(host) && admin.members.isMember(host.key)) yield `${host.name} was forgotten, and is back`;
+  for (const payload of shuffled(world.random, world.seen)) admin.step(world.nowMs, { kind: "merge", payload });
+  if (admin.members.isMember(worker.key)) yield `a replayed record readmitted ${worker.name}`;
+  if (world.areConnected(admin, sleeper) && sleeper.members.isMember(worker.key))
+    yield `${sleeper.name} has caught up, and still accepts ${worker.name}`;
 }
 
 /** Records of dismissed admins change nothing, whatever their version. */

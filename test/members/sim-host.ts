@@ -87,6 +87,9 @@ export class SimHost {
       get: (key: string) => disk.get(key),
       keys: (prefix: string) => [...disk.keys()].filter((key) => key.startsWith(prefix)).toSorted(),
     };
-    return new Members({ crypto, durable }, { identity: this.identity, name: this.name, ...this.#options });
+    return new Members(
+      { crypto, durable, neededByRing: () => new Set() },
+      { identity: this.identity, name: this.name, ...this.#options },
+    );
   }
 }

@@ -150,9 +150,9 @@ export class SimWorld {
 
   #judge(host: SimHost, peer: SimHost, credentials: Uint8Array): RefusalCode | undefined {
     if (host.members.isMember(peer.key)) return undefined;
-    const { invitation, notice } = decodeCredentials(credentials);
+    const { invitation, notice, time } = decodeCredentials(credentials);
     this.#noteNotice(peer, notice);
-    if (invitation) this.seenRequests.push({ peer: peer.key, name: peer.name, ...invitation, notice });
+    if (invitation) this.seenRequests.push({ peer: peer.key, name: peer.name, ...invitation, notice, time });
     const [first, proof] = [
       host.members.whyRefuse(peer.key, credentials),
       host.members.refusalProof(peer.key, credentials),

@@ -47,6 +47,7 @@ export const areas: Readonly<Record<string, Area>> = {
       "features/containers/leases.access.test.ts",
       "features/containers/stored-containers.test.ts",
       "features/containers/address-changes.test.ts",
+      "ipam-crdt/forgotten-hosts.test.ts",
       "ipam-crdt/ring.access.test.ts",
       "ipam-crdt/lease.test.ts",
     ],
@@ -96,6 +97,7 @@ export const areas: Readonly<Record<string, Area>> = {
     tests: [
       "mesh/connections/peer-admission.access.test.ts",
       "mesh/members/ephemeral.access.test.ts",
+      "mesh/members/floor.property.test.ts",
       "mesh/members/members.access.test.ts",
       "mesh/members/members.test.ts",
       "mesh/members/network-limit.access.test.ts",

@@ -240,8 +240,8 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
     'podOf: (asPod ? name?.replace(`${asPod.namespace}/`, "") : name) || id -> true': result,
   },
   "mesh/members/succession.ts": {
-    'successionOf: record.value.kind === "invitations" -> false':
-      "Only tells the type checker: no proof of a host is a list of invitations.",
+    "successionOf: !isAboutHost(record.value) -> false":
+      "Only tells the type checker: no proof of a host is a list of invitations or a floor.",
   },
   "mesh/members/members.ts": {
     "#vouch: cluster -> true": narrows,

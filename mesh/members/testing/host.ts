@@ -20,6 +20,7 @@ export class Host {
   disk = new Map<string, Uint8Array>();
   members: Members;
   sent: MembersOutput[] = [];
+  neededByRing: ReadonlySet<PeerKey> | undefined = new Set();
   readonly clocksAheadMs = new Map<PeerKey, number>();
 
   constructor(number: number, options: Partial<MembersOptions> = {}) {
@@ -35,7 +36,7 @@ export class Host {
     };
     const { identity, name } = this;
     this.members = new Members(
-      { crypto, durable, clockAheadMs: (peer) => this.clocksAheadMs.get(peer) },
+      { crypto, durable, clockAheadMs: (peer) => this.clocksAheadMs.get(peer), neededByRing: () => this.neededByRing },
       { identity, name, unixMs: nowMs, ...options },
     );
     this.take(this.members.step(0, { kind: "unix-time", unixMs: nowMs }));
