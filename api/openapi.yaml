@@ -6913,8 +6913,12 @@ components:
           description: Records above the router's limits, by channel. Other hosts send them again.
         queueBytes: {type: integer}
         slowNeighbours: {type: integer}
+        overBudget:
+          type: array
+          items: {type: string}
+          description: The hosts whose messages were delayed in the last minute, because they exceeded a budget.
         counters: {type: object, propertyNames: {type: string}, additionalProperties: {type: number}}
-      required: [quarantined, refused, queueBytes, slowNeighbours, counters]
+      required: [quarantined, refused, queueBytes, slowNeighbours, overBudget, counters]
     HideRequest:
       type: object
       properties:

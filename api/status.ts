@@ -187,6 +187,10 @@ export const GossipView = v.object({
   refused: about(counters, "Records above the router's limits, by channel. Other hosts send them again."),
   queueBytes: integer,
   slowNeighbours: integer,
+  overBudget: about(
+    v.array(v.string()),
+    "The hosts whose messages were delayed in the last minute, because they exceeded a budget.",
+  ),
   counters,
 });
 

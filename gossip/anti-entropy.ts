@@ -70,6 +70,9 @@ const pacedPeersMax = 100;
 /** Neighbours compare their states after this time even if neither has changed. */
 const agreementMs: Millis = 600_000;
 
+/** A summary with more channels takes about as long to decode as a signature to check, and its sender pays for that. */
+const freeChannelsMax = 8;
+
 type Summary = Extract<Exchange, { kind: "summary" }>;
 type Digest = Extract<Exchange, { kind: "digest" }>;
 type Difference = Extract<Exchange, { kind: "difference" }>;
@@ -146,6 +149,8 @@ export class AntiEntropy {
   }
 
   receiveSummary(now: Millis, neighbour: Neighbour, summary: Summary): void {
+    if (summary.channels.length > freeChannelsMax)
+      this.#relay.accounting.chargeNeighbour(neighbour.peer, signatureCost);
     if (!summary.answer && !this.#mayQuestion(now, neighbour)) return;
     neighbour.agreement = undefined;
     const [whole] = summary.channels;

@@ -131,7 +131,7 @@ const totalLimit = { records: 65_536, bytes: 268_435_456 };
 const elementCost = 32;
 const itemCost = 128;
 /** After any change, readers may go through all values of the author again. A confined host pays this for each byte. */
-const storedByteCost = 1 / 64;
+const storedByteCost = 1 / 128;
 const comma = 0x2c;
 
 /**

@@ -15,8 +15,10 @@
  * addresses, and a gift by that former owner would look valid. That is why a gift never competes with a token whose
  * version lies between the same two multiples of `versionStep`.
  */
+
 import type { PeerKey } from "../base/host-id.ts";
 import { replaceRange } from "../base/lists.ts";
+import { getOrCreate } from "../base/maps.ts";
 import type { Genesis } from "./genesis.ts";
 import { firstEndingAfter, joined, overlapping, type Range, rangeOf, sizeOf, within, without } from "./range.ts";
 import { type Gift, isTransfer, type RingRecord, versionStep } from "./record.ts";
@@ -151,7 +153,7 @@ export function holdersOf(
   const held = new Map([...owned].map(([key, ranges]): [PeerKey, Range[]] => [key, [...ranges]]));
   for (const { start, end, owners } of disputes) {
     const holder = owners.includes(self) ? self : (owners[0] as PeerKey);
-    held.set(holder, [...(held.get(holder) ?? []), { start, end }]);
+    getOrCreate(held, holder, () => []).push({ start, end });
   }
   return new Map([...held].map(([key, ranges]) => [key, joined(ranges)]));
 }

@@ -97,6 +97,8 @@ export type RingRecord = SignedRecord<RingContent>;
 /** Limits per author and in total. Admins write the tokens of all hosts. */
 const authorLimit = { records: tokensMax, bytes: 16_777_216 };
 const totalLimit = { records: 262_144, bytes: 268_435_456 };
+/** What a transfer costs its author (gossip/budgets.ts). Each makes every host compute all owners again. */
+const transferCost = 32_768;
 const adminsGroup = "admins";
 /**
  * The limit for decisions (admins' takeover records). It bounds the work of comparing each usage record with all of
@@ -113,6 +115,7 @@ export function ringKind(genesis: Genesis, authority: Authority): RecordKind<Rin
     covering: {
       groupOf: ({ value }) => (isTransfer(value) ? "tokens" : "hosts"),
       covers: removes,
+      mayCover: ({ value }) => value.kind !== "gift" && value.kind !== "usage",
       *coveringKeys({ author, value }, set) {
         if (value.kind === "usage" || value.kind === "decision") yield* new Set(decisionsIn(set).map(({ key }) => key));
         if (!isTransfer(value)) return;
@@ -137,6 +140,7 @@ export function ringKind(genesis: Genesis, authority: Authority): RecordKind<Rin
         [adminsGroup, decisionsLimit.group].includes(group) || authority.isAdmin(group as PeerKey),
     },
     rateOf: (author) => (authority.isAdmin(author) ? undefined : rates.author),
+    costOf: ({ value }) => (value.kind === "usage" ? blockSize * value.blocks.length : transferCost),
   };
 }
 

@@ -23,7 +23,7 @@ import { RecordDigest } from "../gossip/record-digest.ts";
 import { authorOf } from "../gossip/signed-record.ts";
 import { KeyIndex } from "./key-index.ts";
 import { compareRecords, decodeRecord, type PeerRecord, verifyRecord } from "./peer-record.ts";
-import { decodePatch, patched } from "./record-patch.ts";
+import { decodePatch, goesOnto, patched } from "./record-patch.ts";
 import { decodeTopologyDelta, encodeTopologyDelta, patchesPerDeltaMax, recordsPerDeltaMax } from "./wire.ts";
 
 /**
@@ -136,32 +136,31 @@ export class Topology implements ChannelState {
     if (!delta.ok) return [{ verdict: "forged", bytes: payload.length }];
     const results = delta.value.records.map((bytes): Screened => {
       if (this.#options.isMember?.(authorOf(bytes)) === false) return { verdict: "unverified", bytes: bytes.length };
-      return this.#screenOne(this.#readRecord(bytes), bytes.length, "forged");
+      return this.#screenOne(this.#readRecord(bytes), bytes.length);
     });
-    let mismatched = 0;
+    let forged = 0;
     for (const bytes of delta.value.patches) {
-      const isIgnored = mismatched >= unverifiedPerDeltaMax;
-      const result = this.#screenOne(
-        isIgnored ? { kind: "known" } : this.#readPatch(bytes),
-        bytes.length,
-        "mismatched",
-      );
-      if (result.verdict === "mismatched") mismatched++;
+      if (forged >= unverifiedPerDeltaMax) break;
+      const result = this.#screenOne(this.#readPatch(bytes), bytes.length);
+      if (result.verdict === "forged") forged++;
       results.push(result);
     }
     return results;
   }
 
-  #screenOne(candidate: Candidate, bytes: number, ifWrong: "forged" | "mismatched"): Screened {
+  #screenOne(candidate: Candidate, bytes: number): Screened {
     if (candidate.kind === "delayed") return { verdict: "delayed", bytes, author: candidate.author };
+    if (candidate.kind === "gap" && candidate.unverified) return { verdict: "forged", bytes };
     if (candidate.kind !== "candidate") return { verdict: "unverified", bytes };
     const { record } = candidate;
+    // A small patch takes as much work as the whole record that results from it.
+    const forged = { verdict: "forged", bytes: record.bytes.length } as const;
     const earlier = this.#screened.get(record.id);
-    if (earlier !== undefined) return { verdict: earlier ? "unverified" : ifWrong, bytes };
+    if (earlier !== undefined) return earlier ? { verdict: "unverified", bytes } : forged;
     if (this.#budgets.isExceeded(this.#now, record.key)) return { verdict: "delayed", bytes, author: record.key };
     const isValid = this.#verify(record);
     setLatest(this.#screened, record.id, isValid, screenedMax);
-    if (!isValid) return { verdict: ifWrong, bytes };
+    if (!isValid) return forged;
     setLatest(this.#screenedAt, record.key, this.#now, screenedMax);
     // A record with our own key is never stored, so each replay of it would look new.
     return { verdict: record.key === this.#options.self ? "mismatched" : "new", bytes };
@@ -219,7 +218,7 @@ export class Topology implements ChannelState {
     if (this.#isDelayed(known.key)) return { kind: "delayed", author: known.key };
     const result = patched(known, patch);
     const decodedResult = result && this.#decode(result);
-    if (!decodedResult?.ok) return { kind: "gap", unverified: false };
+    if (!decodedResult?.ok) return { kind: "gap", unverified: !known.withdrawn && goesOnto(patch, known) };
     return { kind: "candidate", record: decodedResult.value };
   }
 

@@ -89,8 +89,11 @@ export class Holders {
       // directory.
       const isNews = ({ asPod, hostName }: DirectoryEntry) => asPod !== undefined || hostName !== this.#hostName;
       if (host === deps.self && added.some(isNews)) readLocal();
-      for (const entry of host === deps.self ? [] : removed)
-        for (const address of entry.kind === "name" ? [] : entry.addresses) leave(address, this.#holderOf(entry));
+      for (const entry of host === deps.self ? [] : removed) {
+        if (entry.kind === "name" || entry.addresses.length === 0) continue;
+        const holder = this.#holderOf(entry);
+        for (const address of entry.addresses) leave(address, holder);
+      }
     });
     deps.endpoints.watch(readLocal);
     this.#local = this.#readLocal();

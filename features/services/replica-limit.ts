@@ -1,6 +1,6 @@
 /**
  * Limits what one host contributes to the table of services. Every router rebuilds that table whenever a name changes,
- * and writes its addresses into every client. A host's record has room for half a million pairs of a name and an
+ * and writes its addresses into every client. A host's record has room for several hundred thousand pairs of a name and an
  * address, which would take seconds each time.
  */
 import type { PeerKey } from "../../base/host-id.ts";

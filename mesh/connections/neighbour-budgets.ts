@@ -46,7 +46,7 @@ export class NeighbourBudgets {
 /** Returns the cost of a control message of `bytes` bytes. */
 export function costOfControl({ kind }: Control, bytes: number): number {
   // Gossip charges for its payload once it knows who must pay.
-  if (kind === "gossip") return 256 + bytes / 16;
+  if (kind === "gossip") return 512 + bytes / 16;
   // These accompany the containers' packets in the TCP fallback, whose throughput is not limited.
   if (kind === "datagrams" || kind === "receipt") return 4 * bytes;
   return (kind === "addresses" ? addressesCost : signatureCost) + 4 * bytes;

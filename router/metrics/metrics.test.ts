@@ -46,7 +46,14 @@ function reading(peers: readonly DatapathPeerView[]): Reading {
     connections: [],
     targets: [],
     ipam: { state: "ready", allocated: 2, disputed: [], owners: [] },
-    gossip: { quarantined: {}, refused: {}, queueBytes: 0, slowNeighbours: 0, counters: { sent: 4 } },
+    gossip: {
+      quarantined: {},
+      refused: {},
+      queueBytes: 0,
+      slowNeighbours: 0,
+      overBudget: ["h2"],
+      counters: { sent: 4 },
+    },
     datapath: {
       floodFilter: { dropped: 0 },
       running: true,
@@ -161,6 +168,7 @@ test("another host can neither repeat a series nor choose long or arbitrary labe
   const host = { id: "02:00:00:00:00:02", name: "h2", downSince: null, ephemeral: false, confined: true, details };
   const lines = metricsText({ ...reading([]), hosts: [host] }).text.split("\n");
   expect(lines.filter((line) => line.includes('host="h2"'))).toEqual([
+    'weave_host_over_budget{host="h2"} 1',
     'weave_host_info{host="h2",version="invalid",ephemeral="false",confined="true"} 1',
     'weave_warnings{host="h2",kind="other"} 1',
     `weave_published_port_up{host="h2",address="",port="80/tcp",container="${"?".repeat(253)}"} 1`,

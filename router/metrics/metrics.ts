@@ -89,6 +89,9 @@ export const metrics: readonly Metric<Reading>[] = [
     "Neighbours that do not keep up with gossip.",
     ({ status }) => status.gossip.slowNeighbours,
   ),
+  gauge("host_over_budget", "1 for each host whose messages were delayed in the last minute.", ["host"], ({ status }) =>
+    status.gossip.overBudget.map((host) => [1, { host }]),
+  ),
   counter("gossip_events_total", "Gossip events by name.", ["event"], ({ status }) =>
     Object.entries(status.gossip.counters).map(([name, count]) => [count, { event: snake(name) }]),
   ),

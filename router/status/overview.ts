@@ -96,18 +96,18 @@ export class Overview implements Feature {
    */
   containers(host: OverviewHost, report?: ContainerReport): readonly MapContainerView[] {
     const { directory, networks } = this.#deps;
-    const displaced = directory.displaced(host.key);
+    const displaced = new Set(directory.displaced(host.key));
     const entries: readonly RecordEntry[] = [
       ...directory.of(host.key).map((entry) => ({ ...entry, addresses: [...entry.addresses, ...entry.outside] })),
       ...displaced,
     ];
     const current = host.downSince === null ? report : undefined;
     const traffic = new Map(current?.traffic.map((counts) => [counts.id, counts]));
+    const cutOff = new Set(current?.cutOff.map(({ address }) => address));
     const healthOf = (interfaces: readonly RecordEntry[]): MapContainerView["health"] => {
-      const has = (address: string) => interfaces.some(({ addresses }) => addresses.includes(address));
-      if (interfaces.some((entry) => displaced.includes(entry))) return "address-lost";
+      if (interfaces.some((entry) => displaced.has(entry))) return "address-lost";
       if (host.downSince !== null) return "unknown";
-      if (current?.cutOff.some(({ address }) => has(address))) return "cut-off";
+      if (interfaces.some(({ addresses }) => addresses.some((address) => cutOff.has(address)))) return "cut-off";
       return interfaces.some(({ isUnhealthy }) => isUnhealthy) ? "unhealthy" : "ok";
     };
     const containers = [...Map.groupBy(entries, ({ id }) => id)].flatMap(([id, own]) => {

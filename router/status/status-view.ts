@@ -136,7 +136,7 @@ function warningsOf(
   for (const host of mesh.overBudget)
     add(
       "resources",
-      `${hostLabel(namesIn(status)(host))} sends more control messages than its budget allows, so this host delays them. Look for containers that restart in a loop there, or remove the host with weave host rm if you do not trust it`,
+      `${labelsIn(status)(host)} sends more control messages than its budget allows, so this host delays them. Look for containers that restart in a loop there, or remove the host with weave host rm if you do not trust it`,
     );
   if (mesh.connections.some(lacksProxyLine))
     add(
@@ -330,12 +330,14 @@ function sumOf(rejected: RouterStatus["mesh"]["refusedRecords"]): number {
   return rejected.reduce((sum, { count }) => sum + count, 0);
 }
 
-function gossipView({ gossip, ipam, mesh }: RouterStatus): GossipView {
+function gossipView(status: RouterStatus): GossipView {
+  const { gossip, ipam, mesh } = status;
   return {
     quarantined: { ring: ipam.quarantined.count, topology: sumOf(mesh.refusedRecords) },
     refused: { ring: ipam.refused },
     queueBytes: gossip.neighbours.reduce((sum, { backlogBytes }) => sum + backlogBytes, 0),
     slowNeighbours: gossip.neighbours.filter(({ slow }) => slow).length,
+    overBudget: mesh.overBudget.map(labelsIn(status)),
     counters: { ...gossip.counters },
   };
 }

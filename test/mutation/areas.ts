@@ -124,6 +124,7 @@ export const areas: Readonly<Record<string, Area>> = {
       "ipam-crdt/ring.access.test.ts",
       "gossip/survey/survey.test.ts",
       "gossip/record-rates.test.ts",
+      "gossip/budgets.test.ts",
     ],
   },
   ring: {
