@@ -1,0 +1,56 @@
+/**
+ * A confined host sends the admin as much work as it can. A private network between the admin and another host must
+ * not notice, and the admin must be able to remove the attacker. gossip/budgets.test.ts has the cheap cases.
+ */
+import { execPath } from "node:process";
+import { fileURLToPath } from "node:url";
+import { beforeAll, expect, test } from "vitest";
+import { meshLab, until } from "../support/mesh-lab.ts";
+import { stopPings } from "../support/traffic/ping-stream.ts";
+
+const [home, office] = ["h1", "h2"];
+const attackers = { container: "h3", signatures: "h4", flood: "h5" };
+const lab = meshLab({ hosts: 5, bare: {} });
+const program = fileURLToPath(new URL("../support/attacks/budget-program.ts", import.meta.url));
+const sh = (host: string, script: string) => lab.ok(host, "sh", "-ec", script);
+/** One query, with the timeout of glibc's resolver and without a retry. */
+const lookUp = (from: string) => `ip netns exec ${from} dig +short +time=5 +tries=1 @169.254.67.83 db`;
+const overBudgetOn = async (host: string) => (await lab.client(host).call("GET /v1/status")).gossip.overBudget;
+let db: string;
+
+async function join(host: string, flags = ""): Promise<void> {
+  await sh(host, /weave join \S+/.exec(await sh(home, `weave invite ${flags}`))?.[0] ?? "false");
+}
+
+beforeAll(async () => {
+  await sh(home, "weave launch; weave network create back; ip netns add db; weave attach --network back db");
+  await join(office);
+  await lab.settled(home, office);
+  await sh(office, "ip netns add site; weave attach --network back site");
+  db = (await sh(office, lookUp("site"))).trim();
+  await sh(office, `ip netns exec site ping -c1 -w30 ${db}`);
+});
+
+test.for(Object.entries(attackers))("a private network loses nothing during the attack %s", async ([attack, host]) => {
+  await join(host, "--network weave");
+  await sh(host, "weave stop");
+  const ping = lab.start(office, "ip", "netns", "exec", "site", "ping", "-D", "-n", "-i", "0.05", db);
+  const queries = Object.entries({ [home]: "db", [office]: "site" }).map(([on, from]) =>
+    lab.start(on, "sh", "-c", `while :; do echo "$(${lookUp(from)})"; sleep 0.2; done`),
+  );
+  await Promise.all([ping, ...queries].map((started) => started.printed(db)));
+
+  const attacker = lab.start(host, execPath, program, "10.99.0.1", attack);
+  await until(async () => (await overBudgetOn(home)).includes(host), { what: `${host} to exceed its budget` });
+  expect(await sh(home, "weave status")).toContain(`${host} sends more control messages`);
+  expect(await overBudgetOn(office)).not.toContain(home);
+  expect(attacker.stdout() + attacker.stderr(), "the attack goes on").toBe("");
+  await sh(home, `weave host rm ${host}`);
+  await attacker.ended;
+
+  expect(await stopPings([{ pair: "site to db", intervalMs: 50, program: ping }])).toMatchObject([{ lost: [] }]);
+  for (const query of queries) {
+    await query.stop();
+    expect(new Set(query.stdout().split("\n").slice(0, -1))).toEqual(new Set([db]));
+  }
+});
