@@ -8,6 +8,25 @@ import { toHex } from "../base/bytes.ts";
 import { macPrefixOf } from "../base/derived-mac.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { getOrCreate } from "../base/maps.ts";
+import { publicIpv4 } from "../base/public-address.ts";
+
+const protocolNumbers = { tcp: 6, udp: 17 } as const;
+
+/** Where confined hosts may use public source addresses (features/sources/README.md#public-sources-of-a-confined-host). */
+export interface PublicSources {
+  /** The addresses behind approved routes, with their gateways. */
+  readonly gateways: AddressOwnership["permitted"];
+  /** The gateways of the route `default`, which may also use public IPv6 sources. */
+  readonly exits: readonly PeerKey[];
+  /** The ports that the owner of the address `publisher` may publish. The addresses stand for both IP families. */
+  readonly ports: readonly {
+    readonly container: Ipv4;
+    readonly publisher: Ipv4;
+    readonly protocol: keyof typeof protocolNumbers;
+    readonly first: number;
+    readonly last: number;
+  }[];
+}
 
 export interface AddressOwnership {
   readonly range: Cidr;
@@ -24,6 +43,8 @@ export interface AddressOwnership {
    * (features/publish/README.md#published-ports).
    */
   readonly clients: readonly (AddressOwnership["permitted"][number] & { readonly network: number })[];
+  /** Absent in a mesh without confined hosts. */
+  readonly publicSources?: PublicSources;
 }
 
 export type OwnershipMessage = ReturnType<typeof ownershipMessage>;
@@ -42,6 +63,18 @@ export function ownershipMessage(self: string, ownership: AddressOwnership) {
     .map(({ host, network }) => [network.address, network.address + cidrSize(network.prefixLength) - 1, indexOf(host)]);
   const permitted = ownership.permitted.map(({ start, end, host }) => [start, end - 1, indexOf(host)]);
   const clients = ownership.clients.map(({ start, end, host, network }) => [start, end - 1, indexOf(host), network]);
+  const publicSources = ownership.publicSources && {
+    ipv4: publicIpv4.ipv4Ranges().map(({ start, end }) => [start, end - 1]),
+    gateways: ownership.publicSources.gateways.map(({ start, end, host }) => [start, end - 1, indexOf(host)]),
+    exits: ownership.publicSources.exits,
+    ports: ownership.publicSources.ports.map((row) => [
+      row.container,
+      row.publisher,
+      protocolNumbers[row.protocol],
+      row.first,
+      row.last,
+    ]),
+  };
   return {
     kind: "ownership" as const,
     first: range.address,
@@ -56,5 +89,6 @@ export function ownershipMessage(self: string, ownership: AddressOwnership) {
     behindRoutes: ownership.behindRoutes.map(({ start, end }) => [start, end - 1]),
     permitted,
     clients,
+    ...(publicSources && { publicSources }),
   };
 }

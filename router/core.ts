@@ -29,7 +29,7 @@ import {
   replyIfOwner,
 } from "./core/core-members.ts";
 import { overlayOf, presentIn } from "./core/core-overlay.ts";
-import { affectsRights, ownershipOf, type Rights, rightsOf } from "./core/core-ownership.ts";
+import { affectsPublishedPorts, affectsRights, ownershipOf, type Rights, rightsOf } from "./core/core-ownership.ts";
 import type { RouterDeps, RouterInput, RouterOptions, RouterOutput, RouterRequest } from "./core/core-types.ts";
 import { messagesOfInput, messagesOfOutput } from "./core/core-wiring.ts";
 import type { RouterStatus } from "./status/router-status.ts";
@@ -222,7 +222,10 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
       this.#overlayDue = this.#view !== undefined;
     if (
       output.kind === "members-changed" ||
-      (output.kind === "values-changed" && [...output.names].some(affectsRights))
+      (output.kind === "values-changed" &&
+        [...output.names].some(
+          (name) => affectsRights(name) || affectsPublishedPorts(name, this.#machines.self, this.#rights),
+        ))
     )
       this.#rights = undefined;
   }

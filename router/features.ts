@@ -72,7 +72,7 @@ import type { HostPolicy } from "../features/policy/host-policy.ts";
 import { SelectedLabels } from "../features/policy/selected-labels.ts";
 import { publishContribution } from "../features/publish/decision.ts";
 import { publishFeature } from "../features/publish/feature.ts";
-import { publishersIn } from "../features/publish/ports.ts";
+import { publishedPortsIn, publishersIn } from "../features/publish/ports.ts";
 import { servicesContribution } from "../features/services/decision.ts";
 import { Services } from "../features/services/feature.ts";
 import { sourcesContribution } from "../features/sources/decision.ts";
@@ -407,7 +407,9 @@ export function featuresOf(
     routesContribution(
       () => ({
         routes: routes.announcements.all(context.ipam().range),
-        access: routeAccessOf(context.values, undefined, context.settings().range, publishersIn(context.values)),
+        access: routeAccessOf(context.values, undefined, context.settings().range, publishersIn(context.values), () =>
+          publishedPortsIn(context.values),
+        ),
       }),
       () => routes.facts(),
     ),

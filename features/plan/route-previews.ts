@@ -10,7 +10,7 @@ import type { Snapshot } from "../decision/snapshot.ts";
 import type { FeatureContext } from "../feature.ts";
 import { accessFacts } from "../host-access/decision.ts";
 import { defaultNetworkName } from "../networks/network.ts";
-import { publishersIn } from "../publish/ports.ts";
+import { publishedPortsIn, publishersIn } from "../publish/ports.ts";
 import { routeApprovals, useApprovals } from "../subnet-routes/approval.ts";
 import { routeFacts } from "../subnet-routes/decision.ts";
 import { isDefault } from "../subnet-routes/destinations.ts";
@@ -59,7 +59,9 @@ export function routePreviews(deps: RouteDeps): Previews {
 
 /** Returns a snapshot with the limits of confined hosts that follow from these approvals. */
 export function withRouteAccess(snapshot: Snapshot, values: SharedValuesView, { settings }: RouteDeps): Snapshot {
-  const access = routeAccessOf(values, undefined, settings().range, publishersIn(values));
+  const access = routeAccessOf(values, undefined, settings().range, publishersIn(values), () =>
+    publishedPortsIn(values),
+  );
   return snapshot.with(announcedRoutes, { ...snapshot.get(announcedRoutes), access });
 }
 

@@ -8,6 +8,7 @@ import { isIp } from "../../base/ip.ts";
 import { wholeNumber } from "../../base/json/schema.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { SharedValuesView } from "../../gossip/shared-values.ts";
+import { recordPages } from "../containers/record-entry.ts";
 import { defaultNetworkName, numberOf } from "../networks/network.ts";
 import { SharedValue } from "../shared-value.ts";
 
@@ -110,6 +111,25 @@ export function publishersIn(
     getOrCreate(networks, key.host, () => new Set()).add(numberOf(network));
   }
   return [...networks].flatMap(([host, numbers]) => Array.from(numbers, (network) => ({ host, network })));
+}
+
+/**
+ * Returns the published ports of the containers on `host`, or on all hosts. An approval has only a container's name.
+ * That container's host resolves it, and lists the result in its record as return routes.
+ */
+export function publishedPortsIn(values: SharedValuesView, host?: PeerKey) {
+  const entries = [...values.all()].flatMap(([name, value]) =>
+    name.startsWith(host ?? "") && recordPages.keyOf(name) ? (recordPages.read(value) ?? []) : [],
+  );
+  return entries.flatMap(({ addresses, returnRoutes = [] }) =>
+    returnRoutes.flatMap((id) => {
+      const container = parseIpv4(addresses[0] ?? "");
+      const publisher = parseIpv4(id.slice(0, id.indexOf(" ")));
+      const ports = portsOfReturnRoute(id);
+      if (!container || !publisher || !ports) return [];
+      return { ...ports, container, publisher };
+    }),
+  );
 }
 
 /** Parses a port mapping such as `25`, `2222:22` or `27015-27020/udp`. Returns undefined if the text is not valid. */

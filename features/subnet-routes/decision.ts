@@ -30,6 +30,7 @@ import {
   type AnnouncedRoutes,
   announcedRoutes,
   closedRoute,
+  forgedPublicSource,
   routeNameFor,
   whyNoGateway,
   whyUnused,
@@ -122,7 +123,9 @@ const model: Model = {
   check(snapshot, hop) {
     const { host, entry, exit, packet, isSwitched } = hop;
     const closed =
-      entry.kind === "mesh" ? closedRoute(snapshot, entry.host, host, entry.network, hop.original) : undefined;
+      entry.kind === "mesh"
+        ? (forgedPublicSource(snapshot, hop) ?? closedRoute(snapshot, entry.host, host, entry.network, hop.original))
+        : undefined;
     if (closed !== undefined || isSwitched || familyOf(packet.destination) !== "IPv4") return closed;
     if (snapshot.get(meshState).isRouted) return inRoutedMesh(snapshot, hop);
     // A host that routes has given its facts for an earlier stage, or the decision is unknown already.

@@ -131,10 +131,11 @@ test("offered ranges are closed to confined hosts before an admin has seen them"
   const { view, offer } = mesh();
   await offer(1, ["10.43.0.0/16"]);
   const start = cidr("10.43.0.0/16").address;
-  expect(routeAccessOf(view, keyOf(0), range, [])).toEqual({
+  expect(routeAccessOf(view, keyOf(0), range, [], () => [])).toEqual({
     behindRoutes: [{ start, end: start + 65_536 }],
     permitted: [],
     clients: [],
+    publicSources: { gateways: [], exits: [], ports: [] },
   });
 });
 

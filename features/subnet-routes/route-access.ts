@@ -5,6 +5,7 @@
  */
 import type { Cidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import type { PublicSources } from "../../datapath/ownership-table.ts";
 import type { SharedValuesView } from "../../gossip/shared-values.ts";
 import type { Range } from "../../ipam-crdt/range.ts";
 import { announcements } from "./announcement.ts";
@@ -25,6 +26,7 @@ export interface RouteAccess {
    * packets that keep their clients' addresses (features/publish/README.md#published-ports).
    */
   readonly clients: readonly (Range & Publisher)[];
+  readonly publicSources: PublicSources;
 }
 
 /** A host that may publish a port of a container on the network with this number. */
@@ -47,13 +49,15 @@ function serviceRangesIn(values: SharedValuesView): readonly Cidr[] {
 
 /**
  * Computes from the shared values which addresses lie behind routes, and which hosts may use them. `publishers` lists
- * the hosts that an admin has approved to publish a port. The routes of `self` count before their approval. Takes O(shared values).
+ * the hosts that an admin has approved to publish a port, and `readPorts` is called only if there are any.
+ * The routes of `self` count before their approval. Takes O(shared values).
  */
 export function routeAccessOf(
   values: SharedValuesView,
   self: PeerKey | undefined,
   range: Cidr,
   publishers: readonly Publisher[],
+  readPorts: () => PublicSources["ports"],
 ): RouteAccess {
   const gateways = approvalsIn(values, routeApprovals);
   const own = (self && announcements.read(values.get(announcements.nameOf({ host: self })))?.routes) || [];
@@ -75,5 +79,10 @@ export function routeAccessOf(
     clients: publishers.flatMap(({ host, network }) =>
       addressesOf({ host, network: everywhere }).map((addresses) => ({ ...addresses, network })),
     ),
+    publicSources: {
+      gateways: gateways.flatMap(addressesOf),
+      exits: gateways.flatMap(({ host, network }) => (isDefault(network) ? host : [])),
+      ports: publishers.length > 0 ? readPorts() : [],
+    },
   };
 }

@@ -1,10 +1,11 @@
 /** Explains why a packet does not take an announced route, with the command that would change it. Pure. */
 import { hostArgument } from "../../api/host-label.ts";
-import { cidrContains, parseIpv4 } from "../../base/address.ts";
-import { type Prefix, prefixContains } from "../../base/ip.ts";
+import { cidrContains, formatIpv4, parseIpv4 } from "../../base/address.ts";
+import { familyOf, type Ip, type Prefix, prefixContains, publicIpv6 } from "../../base/ip.ts";
+import { IpSet } from "../../base/ip-set.ts";
 import { publicIpv4 } from "../../base/public-address.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
-import type { Packet, Translated } from "../decision/connection.ts";
+import type { Hop, Packet, Translated } from "../decision/connection.ts";
 import { type Endpoint, type Host, hostOf, isInRange, type Mesh, meshState } from "../decision/mesh.ts";
 import { type Denial, denied } from "../decision/model.ts";
 import { SharedState, type Snapshot } from "../decision/snapshot.ts";
@@ -64,6 +65,43 @@ export function closedRoute(
     isForMesh && clients.some((range) => range.host === sender.key && range.network === network && has(range, source));
   if (isClosed(snapshot, sender, destination)) return useDenial(snapshot, sender, receiver, destination);
   return !isClient && isClosed(snapshot, sender, source) ? useDenial(snapshot, sender, receiver, source) : undefined;
+}
+
+/** The sources that the datapath treats as public. The last prefix is that of NAT64. */
+const publicAddresses = IpSet.of([publicIpv4, publicIpv6, IpSet.parse(["64:ff9b::/32"])]);
+
+/** Mirrors `posesAsPublic` of the datapath. */
+export function forgedPublicSource(snapshot: Snapshot, { host, entry, original, earlier }: Hop): Denial | undefined {
+  if (entry.kind !== "mesh" || entry.host.networks === undefined) return undefined;
+  const sender = entry.host;
+  const { source, destination } = original;
+  const mesh = snapshot.get(meshState);
+  if (!isInRange(mesh, destination) || isInRange(mesh, source) || !publicAddresses.covers(source as Ip))
+    return undefined;
+  // A host forwards only ports that have a return route, though the records of a dry run do not list it yet.
+  const translator = earlier.at(-1)?.translatedBy;
+  if (translator === "publish" || translator === "recorded") return undefined;
+  const { gateways, exits } = snapshot.get(announcedRoutes).access.publicSources;
+  const isGateway =
+    familyOf(source) === "IPv6"
+      ? exits.includes(sender.key)
+      : gateways.some((range) => range.host === sender.key && has(range, source));
+  if (isGateway || mayPublish(snapshot, sender, original)) return undefined;
+  return denied(
+    "confined",
+    host,
+    `${sender.name} is confined, and may send from the public address ${source} only as its gateway or to a port that it publishes`,
+    "See weave publish approve --help",
+  );
+}
+
+function mayPublish(snapshot: Snapshot, host: Host, { destination, protocol, port = 0 }: Packet): boolean {
+  const mesh = snapshot.get(meshState);
+  const addresses = mesh.endpointAt(destination)?.addresses ?? [];
+  const { ports } = snapshot.get(announcedRoutes).access.publicSources;
+  return ports
+    .filter((row) => row.protocol === protocol && row.first <= port && port <= row.last)
+    .some((row) => addresses.includes(formatIpv4(row.container)) && mesh.isOwner(host.key, formatIpv4(row.publisher)));
 }
 
 function has({ start, end }: RouteAccess["behindRoutes"][number], address: string): boolean {

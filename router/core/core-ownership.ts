@@ -2,10 +2,12 @@
  * Derives for the datapath which addresses each host may use. The sources are the address ring (which host owns which
  * addresses), the networks to which members are confined, and the values that hosts share.
  */
+import type { PeerKey } from "../../base/host-id.ts";
 import type { DatapathInput } from "../../datapath/datapath-types.ts";
+import { recordPages } from "../../features/containers/record-entry.ts";
 import { declarations } from "../../features/networks/declaration.ts";
 import { declaredNetworks } from "../../features/networks/mesh-networks.ts";
-import { publishApprovals, publishersIn } from "../../features/publish/ports.ts";
+import { publishApprovals, publishedPortsIn, publishersIn } from "../../features/publish/ports.ts";
 import { announcements } from "../../features/subnet-routes/announcement.ts";
 import { approvalsIn, routeApprovals, useApprovals } from "../../features/subnet-routes/approval.ts";
 import { grants } from "../../features/subnet-routes/offers.ts";
@@ -25,7 +27,7 @@ export function rightsOf({ self, members, values }: Machines, { range }: Address
     approvals: approvalsIn(values, routeApprovals),
     separate: hasConfined ? declaredNetworks(values, self) : [],
     ...(hasConfined
-      ? routeAccessOf(values, self, range, publishersIn(values))
+      ? routeAccessOf(values, self, range, publishersIn(values), () => publishedPortsIn(values, self))
       : { behindRoutes: [], permitted: [], clients: [] }),
   };
 }
@@ -37,6 +39,14 @@ export function affectsRights(name: string): boolean {
   return [routeApprovals, useApprovals, publishApprovals, grants, announcements, declarations].some(
     (kind) => kind.keyOf(name) !== undefined,
   );
+}
+
+/**
+ * Whether the value is a page of this host's record from which `rights` has its published ports. Pages change with
+ * every container, so they count only in a mesh that has both confined hosts and approved ports.
+ */
+export function affectsPublishedPorts(name: string, self: PeerKey, rights: Rights | undefined): boolean {
+  return rights !== undefined && rights.clients.length > 0 && recordPages.keyOf(name)?.host === self;
 }
 
 export function ownershipOf(

@@ -10,7 +10,7 @@ import { approvalsIn, routeApprovals } from "../../features/subnet-routes/approv
 import { rangeOf } from "../../ipam-crdt/range.ts";
 import { type GrantedNetwork, noTerms } from "../../mesh/members/terms.ts";
 import type { Machines } from "./core-machines.ts";
-import { affectsRights, ownershipOf, rightsOf } from "./core-ownership.ts";
+import { affectsPublishedPorts, affectsRights, ownershipOf, rightsOf } from "./core-ownership.ts";
 import { isWithinNetworks } from "./shared-values.ts";
 
 const keys = { SELF: "a", ROBOT: "b", GATEWAY: "c" };
@@ -32,8 +32,8 @@ const mesh = {
   address: "192.168.1.1",
 };
 
-/** The rows of the table that have the address. `robot` owns the whole range in the ring. */
-function rowsWith({ networks, first, second, address }: typeof mesh): readonly string[] {
+/** `robot` owns the whole range in the ring. */
+function derive({ networks, first, second }: typeof mesh) {
   const values = new Map([first, second].map(([name, json]) => [withKeys(name), utf8Encode(JSON.stringify(json))]));
   const machines = {
     self,
@@ -45,8 +45,14 @@ function rowsWith({ networks, first, second, address }: typeof mesh): readonly s
   } as unknown as Machines;
   const blocks = [{ ...rangeOf(range), hosts: [robot] }];
   const users = { range, ipv6Prefix: new Uint8Array(12), blocks, floating: new Map() };
-  const table = ownershipMessage(self, ownershipOf(machines, users, rightsOf(machines, users)));
-  const wanted = parseIpv4(address) as Ipv4;
+  const rights = rightsOf(machines, users);
+  return { rights, table: ownershipMessage(self, ownershipOf(machines, users, rights)) };
+}
+
+/** The rows of the table that have the address. */
+function rowsWith(facts: typeof mesh): readonly string[] {
+  const { table } = derive(facts);
+  const wanted = parseIpv4(facts.address) as Ipv4;
   const nameOf = (index: number) => ({ [robot]: "robot", [gateway]: "gateway" })[table.hosts[index] ?? ""];
   return (["blocks", "routed", "behindRoutes", "permitted", "clients"] as const).flatMap((kind) =>
     table[kind]
@@ -99,6 +105,44 @@ testVariants(
     ["address", "192.168.1.1", []],
   ],
 );
+
+const returnRoutes = ["10.32.0.1 80-81/udp", "fd00::1 80-81/udp"];
+const web = { kind: "container", id: "web", network: 0, addresses: ["10.32.0.9"], names: [], returnRoutes };
+const publishing: typeof mesh = {
+  ...mesh,
+  first: ["publish/ROBOT/weave/web/80-81/udp", {}],
+  second: ["SELF/endpoints/0", [web]],
+};
+
+testVariants(
+  "public clients reach the ports for which this host's containers have return routes",
+  (facts: typeof mesh) => derive(facts).table.publicSources?.ports ?? [],
+  publishing,
+  [[0x0a20_0009, 0x0a20_0001, 17, 80, 81]],
+  [
+    ["second", ["ROBOT/endpoints/0", [web]], []],
+    ["first", ["other", {}], []],
+  ],
+);
+
+testVariants(
+  "a change of this host's containers updates the published ports",
+  (facts: typeof mesh) => affectsPublishedPorts(withKeys(facts.second[0]), self, derive(facts).rights),
+  publishing,
+  true,
+  [
+    ["second", ["ROBOT/endpoints/0", [web]], false],
+    ["networks", undefined, false],
+  ],
+);
+
+test("only a route's gateway may send from its public addresses", () => {
+  const sourcesWith = (name: string) => derive({ ...mesh, first: [name, {}] }).table.publicSources;
+  expect(sourcesWith("route-use/ROBOT/0.0.0.0/0")).toMatchObject({ gateways: [], exits: [] });
+  expect(sourcesWith("route/ROBOT/8.8.8.0/24")).toMatchObject({ gateways: [[0x0808_0800, 0x0808_08ff, 0]], exits: [] });
+  expect(sourcesWith("route/ROBOT/0.0.0.0/0")?.exits).toEqual([robot]);
+  expect(sourcesWith("other")?.ipv4[0]).toEqual([0x0100_0000, 0x09ff_ffff]);
+});
 
 const offer = { ...mesh, first: ["GATEWAY/routes", route("10.96.0.0/16", services)], address: "10.96.0.1" } as const;
 

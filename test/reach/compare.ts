@@ -191,7 +191,7 @@ class Judge {
   }
 
   #isForbiddenToReceive({ from, to }: Connection, crafted: Crafted | undefined, machine: string): boolean {
-    if (from === confinable && crafted && isForbiddenSource(this.#configuration, crafted.source, machine)) return true;
+    if (from === confinable && crafted && isForbiddenSource(this.#configuration, crafted, machine)) return true;
     // Any host may masquerade a packet on its way to a published port.
     const sources = [...(crafted ? [crafted.source] : this.#addressesOf(from))];
     if ("port" in to) sources.push(...this.#addressesOf(...hosts));

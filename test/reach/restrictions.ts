@@ -15,10 +15,11 @@ import {
   meshRange,
   outside,
   type Policy,
+  type Publication,
   type Route,
   serviceName,
 } from "./configuration.ts";
-import type { Connection } from "./probes.ts";
+import type { Connection, Crafted } from "./probes.ts";
 import { selects } from "./seeds.ts";
 
 const mesh = [meshRange, "fc00::/7"];
@@ -98,15 +99,19 @@ export function exitsOf(configuration: Configuration, { host, address }: Connect
   return routes.map((route) => route.host);
 }
 
-/** Whether the source is a public address that root on `confinable` may not use towards the machine. */
-export function isForbiddenSource(configuration: Configuration, source: string, machine: string): boolean {
-  // The check of the sending host knows no IPv6 routes, so a confinement makes no difference there.
-  // Nor does it for a host with an approved port, whose visitors have public addresses (features/publish/README.md).
-  const isPublisher = configuration.publications.some(({ host, isApproved }) => host === confinable && isApproved);
-  const routes = routesOf(configuration, familyOf(source) === "IPv4" && !isPublisher ? confinable : "h1");
-  return (
-    isPublicAddress(source as Ip, []) &&
-    !routes.some(({ network }) => network === "default") &&
-    !configuration.publications.some(({ container }) => container === machine)
-  );
+/** Whether the packet has a public source that root on `confinable` may not use towards the machine. */
+export function isForbiddenSource(
+  configuration: Configuration,
+  { source, connection }: Crafted,
+  machine: string,
+): boolean {
+  if (!isPublicAddress(source as Ip, [])) return false;
+  const exits = routesOf(configuration, "h1").filter(({ network }) => network === "default");
+  const ports = configuration.publications.filter(({ container }) => container === machine);
+  // A host that is not confined can use every host's approvals.
+  if (configuration.confinement === undefined) return exits.length + ports.length === 0;
+  // The lab publishes only port 80 of a container.
+  const isOwnPort = ({ host, isApproved, protocol }: Publication) =>
+    host === confinable && isApproved && protocol === connection.protocol && connection.port === 80;
+  return !exits.some(({ host }) => host === confinable) && !ports.some(isOwnPort);
 }

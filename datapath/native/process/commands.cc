@@ -128,6 +128,14 @@ std::unique_ptr<Session> session(const Json &from) {
   return session;
 }
 
+PublishedPorts toPublishedPorts(const Json &item) {
+  return {static_cast<uint32_t>(toNumber(item.at(0), "container", 1, UINT32_MAX)),
+          static_cast<uint32_t>(toNumber(item.at(1), "publisher", 1, UINT32_MAX)),
+          static_cast<uint8_t>(toNumber(item.at(2), "protocol", 0, UINT8_MAX)),
+          static_cast<uint16_t>(toNumber(item.at(3), "first", 0, UINT16_MAX)),
+          static_cast<uint16_t>(toNumber(item.at(4), "last", 0, UINT16_MAX))};
+}
+
 Ownership parseOwnership(const Json &from) {
   Ownership table;
   table.range.first = static_cast<uint32_t>(number(from, "first", 1, UINT32_MAX));
@@ -154,6 +162,13 @@ Ownership parseOwnership(const Json &from) {
     block.network = static_cast<uint16_t>(toNumber(item.at(3), "network", 0, UINT16_MAX));
     return block;
   });
+  if (from.contains("publicSources")) {
+    const Json &sources = from.at("publicSources");
+    table.publicSources.ipv4 = list(sources, "ipv4", ownedBlocksMax, readBlock);
+    table.publicSources.gateways = list(sources, "gateways", ownedBlocksMax, readBlock);
+    table.publicSources.exits = list(sources, "exits", ownedBlocksMax, toKey);
+    table.publicSources.ports = list(sources, "ports", ownedBlocksMax, toPublishedPorts);
+  }
   const auto isNotBefore = [](const OwnedBlock &a, const OwnedBlock &b) { return a.last >= b.first; };
   if (std::adjacent_find(table.blocks.begin(), table.blocks.end(), isNotBefore) != table.blocks.end()) {
     refuse("blocks", "not sorted, or overlapping");

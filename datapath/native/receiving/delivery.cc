@@ -36,11 +36,15 @@ void Delivery::deliver(Peer &source, uint32_t floodedBy, uint16_t network, uint8
   const size_t bytes = length - bodyHeaderBytes;
   const FrameAddresses addresses = readAddresses(ownership_.range, frame, bytes);
   if (addresses.kind == FrameKind::unreadable) return counters_.drop(Counter::dropMalformed, source.drops);
-  if (exceedsConfinement(source, network, addresses)) return counters_.drop(Counter::dropConfined, source.drops);
+  if (exceedsConfinement(source, network, addresses) || posesAsPublic(source, addresses, frame, bytes)) {
+    return counters_.drop(Counter::dropConfined, source.drops);
+  }
   const uint32_t forged = ownership_.forgedIn(addresses, source.key);
   if (floodedBy != 0 && floodedBy != source.shortId) {
     // Another host forwarded this flood and could have forged its source, so drops are not counted against `source`.
-    if (floodsRoute(network, frame, addresses)) return counters_.add(Counter::dropConfined);
+    if (floodsRoute(network, frame, addresses) || posesAsPublic(*peers_.find(floodedBy), addresses, frame, bytes)) {
+      return counters_.add(Counter::dropConfined);
+    }
     if (forged != 0 || hasOthersBridge(source, frame) || !admitsForwarded(source, floodedBy, addresses)) {
       return counters_.add(Counter::dropForged);
     }
@@ -130,7 +134,8 @@ void Delivery::forget(const Peer &peer) {
 bool Delivery::isOwnData(const Peer &source, uint16_t network, const uint8_t *frame, size_t available) const {
   const FrameAddresses addresses = readAddresses(ownership_.range, frame, available);
   return addresses.kind == FrameKind::data && ownership_.forgedIn(addresses, source.key) == 0 &&
-         !hasOthersBridge(source, frame) && !exceedsConfinement(source, network, addresses);
+         !hasOthersBridge(source, frame) && !exceedsConfinement(source, network, addresses) &&
+         !posesAsPublic(source, addresses, frame, available);
 }
 
 // Whether a confined host, which an admin has limited to some networks, sent a frame that it must not: in a network
@@ -142,6 +147,10 @@ bool Delivery::exceedsConfinement(const Peer &source, uint16_t network, const Fr
   // networks, so the host must not pose as such an address in any frame for a container.
   const bool areRoutesChecked = network == defaultNetwork || addresses.destination != 0;
   return source.networks.has_value() && areRoutesChecked && ownership_.usesClosedRoute(addresses, source.key, network);
+}
+
+bool Delivery::posesAsPublic(const Peer &sender, const FrameAddresses &addresses, const uint8_t *frame, size_t available) const {
+  return sender.networks.has_value() && ownership_.posesAsPublic(addresses, frame, available, sender.key);
 }
 
 // Whether a flooded frame is addressed to a machine behind a subnet route. Such floods are dropped, because a host that

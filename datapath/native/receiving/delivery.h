@@ -60,6 +60,7 @@ class Delivery {
   bool isOwnData(const Peer &source, uint16_t network, const uint8_t *frame, size_t available) const;
   bool hasOthersBridge(const Peer &source, const uint8_t *frame) const;
   bool exceedsConfinement(const Peer &source, uint16_t network, const FrameAddresses &addresses) const;
+  bool posesAsPublic(const Peer &sender, const FrameAddresses &addresses, const uint8_t *frame, size_t available) const;
   bool floodsRoute(uint16_t network, const uint8_t *frame, const FrameAddresses &addresses) const;
   bool admitsForwarded(const Peer &source, uint32_t floodedBy, const FrameAddresses &addresses) const;
   void hold(Peer &source, HeldFrame frame);

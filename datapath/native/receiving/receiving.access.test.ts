@@ -25,6 +25,7 @@ import {
   direct,
   flood,
   hex,
+  keyOf,
   mesh,
   outcomeOf,
   ownership,
@@ -277,6 +278,139 @@ testVariants(
     ["target", outside(1), "dropConfined"],
     ["target", 0xe0000001, passes],
   ],
+);
+
+// Public sources. Host 2 may publish the UDP ports 80 and 81 of `here`, and host 3 its port 90.
+
+const visitor = 0x08080808;
+const visitor6 = `2001${zeros(13)}07`;
+const publicSources = {
+  ipv4: [[visitor, visitor + 2]],
+  gateways: [
+    [visitor + 1, visitor + 1, 2],
+    [visitor + 2, visitor + 2, 3],
+  ],
+  exits: [] as readonly string[],
+  ports: [
+    [here, own, 17, 80, 81],
+    [here, others, 17, 90, 90],
+  ],
+};
+const udp = (from: number, to: number) => hex(from, 2) + hex(to, 2) + zeros(4);
+const terms = { networks: [0] as readonly number[] | undefined, exits: publicSources.exits };
+/** The permission to use a route does not include its public addresses as sources. */
+const publishing = ({ networks, exits }: typeof terms) => [
+  ...mesh,
+  ownership({ permitted: [[visitor, visitor, 2]], publicSources: { ...publicSources, exits } }),
+  peer(2, { networks }),
+];
+const visit: Ipv4Frame & typeof terms = { ...call, ...terms, source: visitor, payload: udp(9, 80) };
+const visit6: Ipv6Frame & typeof terms = {
+  ...visit,
+  source: visitor6,
+  target: ipv6Of(here),
+  protocol: 17,
+  payload: udp(9, 80),
+};
+const visited = (frame: typeof visit) => outcomeOf(...publishing(frame), sent(ipv4(frame)));
+const visited6 = (frame: typeof visit6) => outcomeOf(...publishing(frame), sent(ipv6(frame)));
+const otherPorts = [79, 82, 90].map((port) => ["payload", udp(80, port), "dropConfined"] as const);
+
+testVariants("a confined host brings a public client to its own port", visited, visit, passes, [
+  ...otherPorts,
+  ["payload", udp(9, 81), passes],
+  ["protocol", 6, "dropConfined"],
+  ["bytes", 41, "dropConfined"],
+  ...[here + 1, 0xe0000001, 0xffffffff].map((target) => ["target", target, "dropConfined"] as const),
+]);
+
+testVariants("a confined host brings an IPv6 client to its own port", visited6, visit6, passes, [
+  ...otherPorts,
+  ["protocol", 6, "dropConfined"],
+  ["extensions", [fragment(0)], passes],
+  ["extensions", [fragment(0), options(60)], "dropConfined"],
+  ["extensions", [authentication], "dropConfined"],
+  ...[ipv6Of(here + 1), allNodes, `fe80${zeros(13)}01`].map((target) => ["target", target, "dropConfined"] as const),
+]);
+
+testVariants(
+  "a confined host has no public source at another port",
+  visited,
+  { ...visit, payload: udp(9, 53) },
+  "dropConfined",
+  [
+    ["networks", undefined, passes],
+    ...[-1, 1, 3].map((step) => ["source", visitor + step, passes] as const),
+    ["source", visitor + 2, "dropConfined"],
+    ["target", outside(1), passes],
+    ["fragmentOffset", 1, passes],
+    // The flag "more fragments", in a first fragment.
+    ["fragmentOffset", 0x2000, "dropConfined"],
+  ],
+);
+
+testVariants(
+  "a confined host has no public IPv6 source at another port",
+  visited6,
+  { ...visit6, payload: udp(9, 53) },
+  "dropConfined",
+  [
+    ["networks", undefined, passes],
+    ["exits", [keyOf(2)], passes],
+    ["exits", [keyOf(3)], "dropConfined"],
+    ["source", `0064ff9b${zeros(8)}08080808`, "dropConfined"],
+    ["source", `fd77${zeros(14)}`, passes],
+    ["target", visitor6, passes],
+    ["extensions", [fragment(0)], "dropConfined"],
+    ["extensions", [fragment(1)], passes],
+  ],
+);
+
+const pathError = { isError: true, server: here, port: 80, isFragment: false, quotedBytes: 48 };
+
+function reported(family: 4 | 6, { isError, server, port, isFragment, quotedBytes }: typeof pathError) {
+  const reply = { ...call, protocol: 17, payload: udp(port, 9), bytes: 14 + quotedBytes };
+  const quoting = (type: number, frame: string) => hex(type, 1) + zeros(7) + frame.slice(28);
+  if (family === 4) {
+    const payload = quoting(isError ? 3 : 8, ipv4({ ...reply, source: server, target: visitor }));
+    return visited({ ...visit, protocol: 1, payload, fragmentOffset: isFragment ? 0x2000 : 0 });
+  }
+  const payload = quoting(isError ? 2 : 128, ipv6({ ...reply, source: ipv6Of(server), target: visitor6 }));
+  return visited6({ ...visit6, protocol: 58, payload, extensions: isFragment ? [fragment(0)] : [] });
+}
+
+for (const family of [4, 6] as const)
+  testVariants(
+    `an IPv${family} router's error about a published port's reply passes`,
+    (error: typeof pathError) => reported(family, error),
+    pathError,
+    passes,
+    [
+      ["isError", false, "dropConfined"],
+      ["server", here + 1, "dropConfined"],
+      ["port", 90, "dropConfined"],
+      ["isFragment", true, "dropConfined"],
+      ["quotedBytes", 27, "dropConfined"],
+    ],
+  );
+
+testVariants(
+  "a confined host cannot flood from a public address in another host's name",
+  (frame: typeof visit) => outcomeOf(...publishing(frame), arrive(datagram(2, flood(4, 0, whole(ipv4(frame)))))),
+  { ...visit, toMac: broadcast, fromMac: chosenMac(1), target: 0xffffffff },
+  "dropConfined",
+  [["networks", undefined, passes]],
+);
+
+testVariants(
+  "a long frame from a public address is checked too",
+  (frame: typeof visit) => {
+    const batch = [0, 1, 2].map((index) => datagram(2, direct(0, fragmentOf(ipv4(frame) + padding, index))));
+    return outcomeOf(...publishing(frame), arrive(...batch));
+  },
+  visit,
+  passes,
+  otherPorts,
 );
 
 // Floods that another host passes on. Host 4 is not linked to this host, and host 3 is.

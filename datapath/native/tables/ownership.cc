@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "../frames/ip_packet.h"
+
 namespace weave {
 
 const std::vector<uint32_t> &Ownership::usersOf(uint32_t address) const {
@@ -39,6 +41,30 @@ bool Ownership::usesClosedRoute(const FrameAddresses &frame, const HostKey &host
   const auto isClosed = [&](uint32_t address) { return routeTo(address) != nullptr && !lists(permitted, host, address); };
   const bool isFromClient = frame.destination != 0 && lists(clients, host, frame.outsideSource, network);
   return (isClosed(frame.outsideSource) && !isFromClient) || isClosed(frame.outsideDestination);
+}
+
+bool Ownership::posesAsPublic(const FrameAddresses &addresses, const uint8_t *frame, size_t available,
+                              const HostKey &host) const {
+  if (addresses.source != 0 || addresses.kind != FrameKind::data) return false;
+  const auto &[ipv4, gateways, exits, ports] = publicSources;
+  const IpPacket packet(load16(frame + 12) == etherIpv6, frame + ethernetBytes, available - ethernetBytes);
+  if (packet.isFromPublicIpv6()) {
+    if (addresses.destination == 0 && !packet.isToIpv6LinkOrGroup()) return false;
+    if (std::find(exits.begin(), exits.end(), host) != exits.end()) return false;
+  } else {
+    const uint32_t source = addresses.outsideSource;
+    const auto hasSource = [=](const OwnedBlock &block) { return block.first <= source && source <= block.last; };
+    if (addresses.outsideDestination != 0 || std::none_of(ipv4.begin(), ipv4.end(), hasSource)) return false;
+    if (lists(gateways, host, source)) return false;
+  }
+  const std::optional<ServerPort> server = packet.serverPort();
+  if (!server) return true;
+  return std::none_of(ports.begin(), ports.end(), [&](const PublishedPorts &published) {
+    if (published.container != addresses.destination || published.protocol != server->protocol) return false;
+    // A later fragment has no port. The container discards it unless a first fragment arrives too.
+    if (server->port && (*server->port < published.first || *server->port > published.last)) return false;
+    return mayUse(host, published.publisher);
+  });
 }
 
 uint32_t Ownership::forgedIn(const FrameAddresses &frame, const HostKey &host) const {

@@ -17,6 +17,27 @@ struct OwnedBlock {
   uint16_t network = 0;
 };
 
+// Ports of a container on this host that another host may publish.
+struct PublishedPorts {
+  // The IPv4 addresses of the container and of the publishing host. They stand for both IP families.
+  uint32_t container;
+  uint32_t publisher;
+  uint8_t protocol;
+  uint16_t first;
+  uint16_t last;
+};
+
+// Where confined hosts may use public source addresses (features/sources/README.md#public-sources-of-a-confined-host).
+struct PublicSources {
+  // All public IPv4 addresses, without hosts.
+  std::vector<OwnedBlock> ipv4;
+  // The addresses behind approved routes, with their gateways.
+  std::vector<OwnedBlock> gateways;
+  // The gateways of the route `default`, which may also use public IPv6 sources.
+  std::vector<HostKey> exits;
+  std::vector<PublishedPorts> ports;
+};
+
 struct Ownership {
   // Returns the hosts that may use the address, as indexes into `hosts`. Usually that is only its owner. There are
   // several if it is a floating address, which containers may pass on, or if its ownership is changing or disputed.
@@ -33,6 +54,9 @@ struct Ownership {
   // Whether the frame is from or to an address behind a subnet route that no admin has permitted `host` to use. It
   // applies to confined hosts, which an admin has limited to some networks.
   bool usesClosedRoute(const FrameAddresses &frame, const HostKey &host, uint16_t network) const;
+  // Whether a confined host sends to the mesh's range or to a group from a public address, other than as that address's
+  // gateway or to a port that it may publish. `addresses` must be those of the frame's first `available` bytes.
+  bool posesAsPublic(const FrameAddresses &addresses, const uint8_t *frame, size_t available, const HostKey &host) const;
 
   AddressRange range;
   HostKey self = {};
@@ -48,6 +72,7 @@ struct Ownership {
   // The source addresses of outside clients whose packets a host may forward into the mesh's range, because that host
   // publishes ports (features/publish/README.md#published-ports).
   std::vector<OwnedBlock> clients;
+  PublicSources publicSources;
 
  private:
   bool lists(const std::vector<OwnedBlock> &unordered, const HostKey &host, uint32_t address, uint16_t network = 0) const;
