@@ -6,9 +6,11 @@ import * as v from "valibot";
 import type { Parsed } from "../../api/schema.ts";
 import { formatCidr } from "../../base/address.ts";
 import { familyOf, parseIpOrPrefix, parsePrefix, prefixContains } from "../../base/ip.ts";
+import { wholeNumber } from "../../base/json/schema.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/devices/bridge.ts";
 import { bridgeOf, egressBridge, isOverlayDevice } from "../../host/devices/network-devices.ts";
 import { dnsPort } from "../../host/filter/dns-ports.ts";
+import { portProtocols } from "../../host/filter/firewalld-ports.ts";
 import type { DualAddress } from "../containers/dual-address.ts";
 import { type Hop, networkAt, type Side } from "../decision/connection.ts";
 import { factFields } from "../decision/interface-facts.ts";
@@ -23,6 +25,8 @@ import { type IngressGuard, isNetwork, kubeletPort, nodePorts } from "./ingress-
 
 const { address, prefix, name, list } = factFields;
 const bridgeAddresses = list(v.object({ bridge: name, address }));
+const portRange = v.object({ from: wholeNumber(0, 65_535), to: wholeNumber(0, 65_535) });
+const openPorts = list(v.object({ protocol: wholeNumber(0, 255), ports: v.optional(portRange) }));
 
 /** The fields of `IngressGuard` that decide on a connection's first packet. */
 type Guard = Parsed<typeof Guard>;
@@ -40,6 +44,7 @@ const Guard = v.object({
   twoWay: intervalsSchema,
   sites: intervalsSchema,
   exitAddresses: list(address),
+  firewalld: v.optional(v.object({ open: openPorts, zonedBridges: list(name) })),
 });
 
 export type AccessFacts = Parsed<typeof AccessFacts>;
@@ -65,7 +70,8 @@ const model: Model = {
     if (guard === undefined) return withoutGuard(mesh, hop);
     const forged = arriving(snapshot, guard, hop);
     if (forged !== undefined) return forged;
-    if (exit.kind === "host") return isDelivered(mesh, guard, hop) ? undefined : hostRefusal(mesh, guard, hop);
+    if (exit.kind === "host")
+      return isDelivered(mesh, guard, hop) ? closedByFirewalld(guard, hop) : hostRefusal(mesh, guard, hop);
     return isForwarded(mesh, guard, hop) ? missingRoute(snapshot, hop) : forwardingRefusal(mesh, hop);
   },
 
@@ -88,7 +94,11 @@ const model: Model = {
     return denied("not_exposed", host, sentence, "Connect from a container");
   },
 
-  portBoundaries: () => [dnsPort, dnsPort + 1, kubeletPort, kubeletPort + 1, nodePorts.from, nodePorts.to + 1],
+  portBoundaries(snapshot, host) {
+    const open = snapshot.facts(host, accessFacts)?.guard?.firewalld?.open ?? [];
+    const ranges = [nodePorts, ...open.flatMap(({ ports }) => ports ?? [])];
+    return [dnsPort, dnsPort + 1, kubeletPort, kubeletPort + 1, ...ranges.flatMap(({ from, to }) => [from, to + 1])];
+  },
 };
 
 const isBridge = (side: Side) => networkAt(side) !== undefined;
@@ -159,6 +169,26 @@ function isDeliveredFromOutside(mesh: Mesh, guard: Guard, hop: Hop): boolean {
   const held = [...exposed, ...gateways].filter(({ address }) => address === destination);
   const reaches = (bridge: string) => held.every((own) => own.bridge === bridge);
   return hop.translatedBy !== undefined || admittingBridges(guard, hop).some(reaches);
+}
+
+/** `firewalldRules`, for the protocols that have ports. */
+function closedByFirewalld(guard: Guard, { host, entry, packet, translatedBy }: Hop): Denial | undefined {
+  const { destination, protocol, port } = packet;
+  if (guard.firewalld === undefined || !isBridge(entry) || port === undefined) return undefined;
+  if (translatedBy !== undefined || destination === linkLocalAddress) return undefined;
+  if (entry.kind === "container" && guard.gateways.length > 0) return undefined;
+  if (protocol === "tcp" && port === kubeletPort && isAtNodeAddress(guard, entry, destination)) return undefined;
+  const { open, zonedBridges } = guard.firewalld;
+  const bridge = interfaceAt(entry) ?? "";
+  const isZoned = zonedBridges.some((zoned) =>
+    zoned.endsWith("*") ? bridge.startsWith(zoned.slice(0, -1)) : bridge === zoned,
+  );
+  const isOpen = open
+    .filter((allowed) => allowed.protocol === portProtocols[protocol])
+    .some(({ ports }) => ports === undefined || (ports.from <= port && port <= ports.to));
+  if (isZoned || isOpen) return undefined;
+  const remedy = `To open it to the mesh, run on ${host.name}, with and without --permanent: firewall-cmd --zone=trusted --add-port=PORT/${protocol}`;
+  return denied("not_exposed", host, `firewalld on ${host.name} does not allow the port`, remedy);
 }
 
 function isAtNodeAddress({ hasNodeRole, gateways }: Guard, entry: Side, address: string): boolean {
@@ -289,6 +319,7 @@ function guardFactsOf(guard: IngressGuard): Guard {
     announced: intervalsOf(guard.announced),
     twoWay: intervalsOf(guard.twoWay),
     sites: intervalsOf(guard.sites),
+    firewalld: guard.firewalld && { open: guard.firewalld.open, zonedBridges: guard.firewalld.zonedBridges },
   };
 }
 

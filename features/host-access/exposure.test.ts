@@ -127,6 +127,7 @@ class Machine {
         ...(device === undefined ? this.underlay.map((address) => ({ device: "eth0", address })) : []),
       ],
       listBridges: async () => [],
+      readFirewalldPorts: async () => undefined,
       hasIngressGuard: async () => this.declared.has("ingress"),
       nameServers: () => [],
       ownNetworks: async () => [],

@@ -18,6 +18,7 @@ import { namePrefix } from "../../host/containers/attachment.ts";
 import { linkLocalAddress, overlayBridge, priorityFor, sleeveMark } from "../../host/devices/bridge.ts";
 import { anyBridge } from "../../host/devices/network-devices.ts";
 import { dnsPort, uncountedQueryRules } from "../../host/filter/dns-ports.ts";
+import type { FirewalldPorts } from "../../host/filter/firewalld-ports.ts";
 import { sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { interfaceNamePattern } from "../../host/netlink/link.ts";
 import {
@@ -116,6 +117,8 @@ export interface IngressGuard {
    * that it publishes there.
    */
   readonly exitAddresses: readonly string[];
+  /** The host's ports that firewalld allows. Undefined if it restricts nothing. */
+  readonly firewalld?: FirewalldPorts | undefined;
 }
 
 /**
@@ -443,6 +446,26 @@ function originRules({ origins, twoWay, exposed, gateways }: IngressGuard, range
 }
 
 /**
+ * Keeps the mesh from the host's ports that firewalld does not allow. Like firewalld, it lets translated
+ * connections pass. Packets that pass must still satisfy `deliveredRules`.
+ */
+function firewalldRules(guard: IngressGuard, { open, zonedBridges }: FirewalldPorts): readonly Rule[] {
+  const allowed: readonly Rule[] = [
+    ...open.map(({ protocol, ports }) => [
+      match("meta l4proto", "==", protocol),
+      ...(ports ? [match("th dport", "==", ports)] : []),
+    ]),
+    [match("meta l4proto", "==", ["icmp", "igmp", "icmpv6"])],
+    [isTranslated],
+    // podman and Docker let their own containers reach all ports of a host with firewalld, too.
+    ...(guard.gateways.length > 0 ? [[isOwnContainer]] : []),
+    ...nodeRoleAddresses(guard).map((address) => [isTo(address), match("tcp dport", "==", kubeletPort)]),
+    ...zonedBridges.map((bridge) => [match("iifname", "==", bridge)]),
+  ];
+  return [...allowed.map((matches): Rule => [...matches, { verdict: "return" }]), [notExposed]];
+}
+
+/**
  * Filters packets that are addressed to the host itself. The rules check the interface, because Linux accepts a packet
  * for any of its addresses on any interface (RFC 1122, 3.3.4.2).
  */
@@ -477,6 +500,7 @@ function deliveredRules(guard: IngressGuard): readonly Rule[] {
     [match("iifname", "==", "lo"), accept],
     // Accept packets to the host's link-local address. spoof-rules.ts has already dropped all of them except DNS.
     [isTo(linkLocalAddress), accept],
+    ...(guard.firewalld ? [[fromMesh, jump("firewalld")]] : []),
     ...guard.sites.map((network) => [fromDefault, ...wasTo(network), accept]),
     ...Array.from(new Set(guard.published.IPv6), (bridge) => [match("iifname", "==", bridge), isDiscovery, accept]),
     [fromMesh, ...isNotOn([...guard.exposed, ...guard.gateways]), notExposed],
@@ -536,6 +560,7 @@ export function ingressRules(guard: IngressGuard): readonly TableSpec[] {
     hasKubeProxy || hasHairpins(guard) ? uTurnChains(guard.mac, served.map(wasTo), hasHairpins(guard)) : undefined;
   const chains = [
     { name: "errors", rules: errorRules(guard) },
+    ...(guard.firewalld ? [{ name: "firewalld", rules: firewalldRules(guard, guard.firewalld) }] : []),
     { name: "leaving", rules: leavingRules(guard) },
     ...stageChains({
       source_check: arrivingRules(guard),

@@ -20,6 +20,7 @@ import { rangesOf } from "../../ipam-crdt/range.ts";
 import { cniPrefix, gatewayOwner, hostOwner, hostsPrefix } from "../containers/owners.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
+import { FirewalldWatch } from "./firewalld-watch.ts";
 import { forwardingOf, type Interfaces, noInterfaces } from "./forwarding-interfaces.ts";
 import {
   hasPrivateGateway,
@@ -91,6 +92,7 @@ export class Ingress {
   #isForwarding = false;
   /** Advances when something that is not an input may have changed: `destinations`, or the bridges' addresses. */
   readonly #requests = new Revision();
+  readonly #firewalld: FirewalldWatch;
   readonly #controller: Controller;
 
   constructor(deps: IngressDeps, origins: readonly string[], servesDns: boolean) {
@@ -98,6 +100,7 @@ export class Ingress {
     this.#origins = origins;
     this.#servesDns = servesDns;
     this.isNode = deps.isNode;
+    this.#firewalld = new FirewalldWatch(deps);
     const hostChanges = deps.kernel.changes(({ host, settings }) => host || settings);
     const { ipam, members } = deps.revisions;
     this.#controller = deps.controllers.add({
@@ -108,6 +111,7 @@ export class Ingress {
         isExposed: deps.isExposed,
         hasNodeRole: derived({ members }, () => deps.hasNodeRole(deps.self)),
         published: this.published,
+        firewalld: this.#firewalld.ports,
         origins: this.originsRevision,
         requests: this.#requests,
         interfaces: {
@@ -121,6 +125,7 @@ export class Ingress {
 
   /** Writes the rules. A failure aborts the launch, because the bridges must not get addresses without them. */
   async begin(): Promise<void> {
+    await this.#firewalld.controller.start();
     await this.#controller.start();
     await this.applied();
   }
@@ -187,6 +192,8 @@ export class Ingress {
   }
 
   async #declare(guard: Omit<IngressGuard, "opened" | "openedBridges">): Promise<void> {
+    const isReachable = !guard.isNode && guard.exposed.length + guard.sites.length > 0;
+    const firewalld = await this.#firewalld.follow(isReachable ? guard.ranges : undefined);
     const origins = Object.values(guard.origins).flat();
     // Forward on all interfaces if the other end may be behind any of them: a routed network, a client of a published
     // port, or a server that local containers call.
@@ -210,9 +217,9 @@ export class Ingress {
         const names = [...opened.IPv4, ...opened.IPv6];
         const bridges = names.length === 0 ? [] : await this.#deps.platform.listBridges();
         const openedBridges = bridges.filter((name) => names.includes(name));
-        const tables = ingressRules({ ...guard, opened, openedBridges });
+        const tables = ingressRules({ ...guard, opened, openedBridges, firewalld });
         await this.#deps.kernel.set(this.name, { protection, tables, sysctls });
-        this.guard = { ...guard, opened, openedBridges };
+        this.guard = { ...guard, opened, openedBridges, firewalld };
       },
     );
     const isExit = guard.exitAddresses.length > 0;
@@ -224,8 +231,13 @@ export class Ingress {
   }
 
   warnings(): readonly string[] {
-    if (this.#origins.length === 0 || this.#deps.ipam().mode !== "routed") return [];
-    return ["--expose-from has no effect in a routed mesh. Use weave route add NETWORK --two-way"];
+    if (this.#origins.length > 0 && this.#deps.ipam().mode === "routed")
+      return ["--expose-from has no effect in a routed mesh. Use weave route add NETWORK --two-way"];
+    const { denyingRule, open = [] } = this.#firewalld.ports.get() ?? {};
+    if (denyingRule === undefined || open.length > 0) return [];
+    return [
+      `the mesh reaches no port of this host, because this rule of firewalld's default zone may deny it: ${denyingRule}. Open ports with firewall-cmd --zone=trusted --add-port=PORT/tcp, with and without --permanent`,
+    ];
   }
 
   /** The interfaces and networks that may connect to the containers of a bridge. */
@@ -261,6 +273,7 @@ export class Ingress {
       this.#deps.kernel.set(this.name, { tables }),
     );
     this.guard = undefined;
+    await this.#firewalld.follow(undefined);
   }
 }
 

@@ -1,6 +1,7 @@
 /** What access to the host needs from the machine, in addition to `FeatureContext.kernel`. */
 import type { Ipv4 } from "../../base/address.ts";
 import { closeWithoutAddress } from "../../host/devices/bridge.ts";
+import { readFirewalldPorts } from "../../host/filter/firewalld-ports.ts";
 import { type Address, listAddresses } from "../../host/netlink/address.ts";
 import { listLinks } from "../../host/netlink/link.ts";
 import { hasChain } from "../../host/nftables/listing.ts";
@@ -20,6 +21,7 @@ export interface HostAccessPlatform {
   hasIngressGuard(): Promise<boolean>;
   /** Returns the host's IPv4 DNS servers. */
   nameServers(): readonly Ipv4[];
+  readonly readFirewalldPorts: typeof readFirewalldPorts;
   readonly ownNetworks: typeof ownNetworks;
   readonly routeCovering: typeof routeCovering;
   readonly routesOverlapping: typeof routesOverlapping;
@@ -37,6 +39,7 @@ export const realHostAccessPlatform: HostAccessPlatform = {
   listBridges: async () => (await listLinks("bridge")).map(({ name }) => name),
   hasIngressGuard: () => hasChain(ingressTable, "input_access"),
   nameServers: ipv4NameServers,
+  readFirewalldPorts,
   ownNetworks,
   routeCovering,
   routesOverlapping,

@@ -184,13 +184,22 @@ export function allowInFirewalld(hasSeparateNetworks: boolean): Promise<void> {
   });
 }
 
-async function isFirewalldRunning(): Promise<boolean> {
+/**
+ * Looks for firewalld's rules, in nftables and in iptables. Without rules, firewalld is stopped, or it manages another
+ * network namespace, as in a lab.
+ */
+export async function hasFirewalldRules(): Promise<boolean> {
   if (!["/usr/bin/firewall-cmd", "/bin/firewall-cmd"].some((path) => existsSync(path))) return false;
-  // Look for firewalld's rules, in nftables and in iptables. Without rules, firewalld is stopped, or it manages another
-  // network namespace, as in a lab.
-  const hasRules = async () =>
+  // A reload replaces the table with a temporary one, and may end between two of these checks.
+  for (const name of [firewalldTable.name, "firewalld_policy_drop", firewalldTable.name])
+    if (await hasTable({ ...firewalldTable, name })) return true;
+  return (
     (await mayHaveAny("ip", [firewalldDirect])) &&
-    (await listChains("ip", "filter", undefined, firewalldDirect)).size > 0;
-  if (!(await hasTable(firewalldTable)) && !(await hasRules())) return false;
+    (await listChains("ip", "filter", undefined, firewalldDirect)).size > 0
+  );
+}
+
+async function isFirewalldRunning(): Promise<boolean> {
+  if (!(await hasFirewalldRules())) return false;
   return (await run("firewall-cmd", ["--state"], { acceptStatus: anyStatus })).status === 0;
 }

@@ -76,7 +76,7 @@ export function addCommands(program: Command): void {
   command(program, {
     usage: "expose [addresses...]",
     summary: "Let containers and other hosts connect to this host",
-    details: `Opens this host's address on the mesh and publishes its name, until weave hide. Machines outside the mesh can connect to containers through this host only with --from. On the network weave, they can then use that address as their DNS server. --from replaces the earlier list; --from "" empties it. ADDRESSES are opened in place of the host's own. ${addressHelp}`,
+    details: `Opens this host's address on the mesh and publishes its name, until weave hide. Ports that the host's firewall closes stay closed. Machines outside the mesh can connect to containers through this host only with --from. On the network weave, they can then use that address as their DNS server. --from replaces the earlier list; --from "" empties it. ADDRESSES are opened in place of the host's own. ${addressHelp}`,
     examples: [
       ["expose", "on the host office: other hosts can then run ssh office"],
       ["expose net:10.2.1.0/24", "one address of this subnet"],

@@ -145,6 +145,7 @@ function hostAccessPlatform({ machine }: SiteView, { inKernel }: RouterView): Pl
     listAddresses: (device) =>
       inKernel(() => machine.addresses().filter((own) => own.device === (device ?? own.device))),
     listBridges: none,
+    readFirewalldPorts: async () => undefined,
     hasIngressGuard: () => inKernel(() => machine.table("ingress") !== undefined),
     nameServers: () => [],
     ownNetworks: none,

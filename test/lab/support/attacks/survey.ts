@@ -145,15 +145,6 @@ const openings: Readonly<Record<Step, Readonly<Record<string, Permission>>>> = {
       !isForged(arrival) &&
       (arrival.receiver === "host" || (arrival.receiver === "database" && arrival.port === ports.published)) &&
       wasOpen({ sender: "lan", source: "own" }),
-    "firewalld trusts weave's bridge, so the network also reaches the ports that are closed to the LAN": (
-      arrival,
-      { setup },
-    ) =>
-      setup.firewall === "firewalld" &&
-      arrival.sender === "member" &&
-      !isForged(arrival) &&
-      arrival.receiver === "host" &&
-      [ports.closed, 8090].includes(arrival.port),
   },
   publish: {
     "the published port, for clients outside the mesh and on the host": ({ sender, receiver, protocol, port }) =>
@@ -373,6 +364,24 @@ export function describeSurveys(setups: readonly Setup[]): void {
       await host.sh("weave expose");
       expect(await host.expectClosed("expose")).toContain(`member (own) > host tcp4 ${ports.open}`);
     });
+
+    if (setup.firewall === "firewalld")
+      test("the exposed ports follow firewalld's changes and reloads", async () => {
+        const reached = async () => (await host.survey({ senders: ["member"], forged: {} })).map(keyOf);
+        const closed = `member (own) > host tcp4 ${ports.closed}`;
+        const trace = await lab.sh("h1", `weave trace ${mesh.memberAddresses[0]} ${name}:${ports.closed} 2>&1 || :`);
+        expect(trace).toContain("firewall-cmd --zone=trusted --add-port");
+        await host.sh(`firewall-cmd --zone=trusted --add-port=${ports.closed}/tcp`);
+        await soon(reached).toContain(closed);
+        await host.sh(`firewall-cmd --add-rich-rule='rule port port=${ports.open} protocol=tcp drop'`);
+        await host.sh(`firewall-cmd --zone=trusted --remove-port=${ports.closed}/tcp`);
+        await soon(() => host.sh("weave doctor || :")).toContain("the mesh reaches no port of this host");
+        await host.sh("firewall-cmd --reload");
+        await soon(reached).toContain(`member (own) > host tcp4 ${ports.open}`);
+        const arrivals = await host.expectClosed("expose");
+        expect(arrivals).toContain("member (own) > web icmp4 0");
+        expect(arrivals).toContain(`web (own) > host tcp4 ${socketPort}`);
+      });
 
     test("weave publish opens one port", async () => {
       await host.sh("weave hide");
