@@ -130,8 +130,9 @@ function arriving(snapshot: Snapshot, guard: Guard, { host, entry, exit, origina
   const { source, destination } = original;
   const mesh = snapshot.get(meshState);
   const [back, actual] = [interfaceTowards(snapshot, host.key, source), interfaceAt(entry)];
-  // Only the reverse path check protects the host's own programs, and the default route satisfies it.
-  const isChecked = exit.kind !== "host" || (back !== undefined && (back !== actual || isOverlayDevice(back)));
+  // In IPv4, only the reverse path check protects the host's own programs, and the default route satisfies it.
+  const isAlwaysChecked = exit.kind !== "host" || (familyOf(source) === "IPv6" && guard.delegated.length === 0);
+  const isChecked = isAlwaysChecked || (back !== undefined && (back !== actual || isOverlayDevice(back)));
   if (isChecked && isInRange(mesh, source) && !guard.delegated.includes(source))
     return denied("forged_source", host, `${source} is an address of the mesh, and cannot come from outside`);
   const isNamed = guard.origins.some(({ origin }) => isInOrigin(origin, source)) || isInIntervals(guard.twoWay, source);

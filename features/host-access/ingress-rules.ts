@@ -268,6 +268,11 @@ function arrivingRules(guard: IngressGuard): readonly Rule[] {
             [isFrom(range), hasNoReturnRoute, notrack],
           ],
     ),
+    // Most hosts have no route to the mesh's IPv6 prefix, so their default route satisfies the check above. The prefix
+    // is random, so unlike the IPv4 range it cannot be in use on another network, except by other CNI plugins.
+    ...guard.ranges
+      .filter((range) => protocolOf(range) === "ip6" && guard.delegated.length === 0)
+      .map((range) => [isFrom(range), toLocal, forged]),
     ...guard.ranges.flatMap((range) =>
       named
         .filter((network) => protocolOf(network) === protocolOf(range))

@@ -282,7 +282,7 @@ function trackingTrials(own: Addresses): readonly Trial[] {
     ...trials(
       "a machine in one of the host's networks that has an address of the range",
       { from: "veth1", source: own.delegated, target: own.hostInLan },
-      "host",
+      own === v4 ? "host" : "dropped",
       ...dropped("port", ports.toPod),
     ),
     ...trials(
@@ -446,6 +446,46 @@ function exposedTrials(own: Addresses): readonly Trial[] {
       ...dropped("from", tap),
     ),
     ...originTrials(own),
+  ];
+}
+
+function firewalldTrials(own: Addresses): readonly Trial[] {
+  const call: Packet = { from: tap, source: own.remote, target: own.host, port: 7000 };
+  const toKubelet: Packet = { ...call, target: own.gateway, protocol: "tcp", port: 10_250 };
+  return [
+    ...trials(
+      "a member calls a port that firewalld allows",
+      call,
+      "host",
+      [{ port: 7001 }, "host"],
+      ...dropped("port", 6999, 7002),
+      ...dropped("protocol", "tcp"),
+    ),
+    ...trials(
+      "a member calls another port",
+      { ...call, port: 7002 },
+      "dropped",
+      ...dropped("target", own === v4 ? "224.0.0.1" : "ff02::1"),
+      [{ port: ports.toHost }, own === v4 ? `host to ${own.hostInLan}` : "host"],
+      [{ from: pod }, "host"],
+    ),
+    ...trials(
+      "a member pings the host",
+      { ...call, protocol: "icmp", type: own === v4 ? 8 : 128 },
+      `host, ${tap} from ${own.host} to ${own.remote}`,
+    ),
+    ...trials(
+      "a member calls on a bridge in another zone",
+      { from: tap7, source: own.remote7, target: own.host7 },
+      "host",
+    ),
+    ...trials(
+      "a member calls the kubelet",
+      toKubelet,
+      "host",
+      ...dropped("target", own.host),
+      ...dropped("port", 7002),
+    ),
   ];
 }
 
@@ -1072,6 +1112,47 @@ const guards: Readonly<Record<string, readonly [Partial<IngressGuard>, readonly 
       hasNodeRole: true,
     },
     [...exposedWithNodeRole, ...[v4, v6].flatMap((own) => uTurnTrials(own, [own.host]))],
+  ],
+  "an exposed host with firewalld": [
+    {
+      gateways: on("weave", addresses.gateway),
+      exposed: [...on("weave", addresses.host), ...separate],
+      twoWay: [only(peer)],
+      hasNodeRole: true,
+      firewalld: { open: [{ protocol: 17, ports: { from: 7000, to: 7001 } }], zonedBridges: ["weavenet*"] },
+    },
+    [
+      ...[v4, v6].flatMap(firewalldTrials),
+      ...trials("an outside machine is left to firewalld", { from: "eth0", source: peer, target: v4.host }, "host"),
+      ...trials(
+        "a member calls the link-local address",
+        { from: tap, source: v6.remote, target: linkLocalOfMac(hostMac) },
+        "dropped",
+      ),
+    ],
+  ],
+  "a host whose route to the IPv6 prefix leads outside": [
+    { hidden: [v4.host], opened: { IPv4: [], IPv6: ["br0"] }, openedBridges: ["br0"] },
+    [
+      ...trials(
+        "an outsider poses as a container",
+        { from: "eth0", source: "fd00::9:9", target: v6.hostInLan },
+        "dropped",
+        [{ source: "fd99::9" }, "host"],
+      ),
+      ...trials(
+        "an outsider poses as a container at a translated port",
+        { from: "eth0", source: "fd00::9:9", target: v6.pod, port: ports.toPod },
+        "dropped",
+        [{ target: v6.remote }, "dropped"],
+      ),
+      ...trials(
+        "a container's frame crosses a bridge of the LAN",
+        { from: "lan1", nextHop: "lan2", source: "fd00::8:9", target: "fd08::2" },
+        "lan2",
+      ),
+    ],
+    "ip route add fd00::8:0/112 dev br0",
   ],
   "a Kubernetes node": [
     {
