@@ -104,8 +104,6 @@ export interface Covering<T> {
    * Otherwise the order of arrival would decide whether `older` stays.
    */
   covers(newer: SignedRecord<T>, older: SignedRecord<T>): boolean;
-  /** False if `record` covers nothing, whatever its group holds. That saves a scan of the group. */
-  mayCover?(record: SignedRecord<T>): boolean;
   /** Returns the other keys whose records can cover `record`. Keep the list short: it is read before verification. */
   coveringKeys(record: SignedRecord<T>, set: RecordSet<T>): Iterable<string>;
   /**

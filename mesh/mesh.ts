@@ -245,7 +245,9 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       ].filter(
         ({ target, state }) => target === undefined || state === "established" || !this.#targets.ejected.has(target),
       ),
-      overBudget: this.#neighbours.budgets.delayedHosts(this.#now).filter((peer) => this.#deps.members.mayConnect(peer)),
+      overBudget: this.#neighbours.budgets
+        .delayedHosts(this.#now)
+        .filter((peer) => this.#deps.members.mayConnect(peer)),
       refusedRecords: this.#known.rejected.all(),
       otherMeshes: this.#failures.foreignMeshes(this.#now, meshId),
       peers: this.view.peers,
