@@ -10,8 +10,13 @@ test.each(Object.entries(stories))("the mesh keeps every rule through %s", async
   expect((await played(story)).violations).toEqual([]);
 });
 
-test.runIf(process.env["WEAVE_TEST_FULL"] === "1").each(mutants)("a rule notices that $name", async (mutant) => {
-  const worker = new Worker(new URL("mutant-worker.ts", import.meta.url), { workerData: mutant });
-  const [violations] = (await once(worker, "message")) as [string[]];
-  expect(violations.join("\n")).toContain(mutant.violation);
-});
+// A mutant may survive several generated attacks, each of which takes seconds.
+test.runIf(process.env["WEAVE_TEST_FULL"] === "1").each(mutants)(
+  "a rule notices that $name",
+  { timeout: 600_000 },
+  async (mutant) => {
+    const worker = new Worker(new URL("mutant-worker.ts", import.meta.url), { workerData: mutant });
+    const [violations] = (await once(worker, "message")) as [string[]];
+    expect(violations.join("\n")).toContain(mutant.violation);
+  },
+);

@@ -876,7 +876,7 @@ export const mutants: readonly Mutant[] = [
   {
     name: "a dismissed admin's statements are stored",
     story: "generated attacks",
-    violation: "attacker",
+    violation: "shows another membership",
     file: "mesh/members/statement.ts",
     find: "!isDismissal(value)",
     replace: "true",

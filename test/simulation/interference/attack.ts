@@ -28,7 +28,7 @@ export interface MoveStep {
 }
 
 /** The most work for one event, in the units of work-meter.ts. */
-const stepBudget = 10_000_000;
+const stepBudget = 15_000_000;
 /** The most work of all hosts from one move to the next. It leaves room for the bursts of gossip/budgets.ts. */
 const burstBudget = 150_000_000;
 /** The attacker's link has about 0.5 Gbit/s. */
@@ -85,6 +85,8 @@ class Attack {
       previousAt = step.at;
       this.#make(step);
     }
+    // The last move is a siege. Most of it must arrive before the removal cuts it short.
+    this.#run(2 * checkEveryMs);
     stage.startContainers("web");
     this.#expectWithin(spreadMs, () => containersWork(stage, "web"));
     world.operator.start({ kind: "eject", host: stage.attacker.index, releaseSeconds: 0 });

@@ -25,8 +25,18 @@ export function drawInterference(seed: number): Scenario {
   // Small moves come twice, so that each can build on any other. Those that use up the attacker's budgets come last.
   add(gossipMoves.keys(), 200);
   add(gossipMoves.keys(), 200);
-  add(controlMoves.keys(), 1_000);
+  // A host has only one topology record, so each lie about its links needs a turn of its own.
+  add(
+    Array.from({ length: 8 }, () => "mesh.TopologyDelta"),
+    1_000,
+  );
+  // Large values need many addresses, and the attacker may have given its own away by now.
+  add(
+    Array.from({ length: 10 }, () => "ipam.Message spaceRequest"),
+    1_000,
+  );
   add(largeMoves.keys(), 1_000);
+  add(controlMoves.keys(), 1_000);
   add(
     shuffled(random, [...floodMoves.keys()]).filter((_, index) => index < 4),
     1_000,
