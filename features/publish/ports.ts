@@ -8,9 +8,8 @@ import { isIp } from "../../base/ip.ts";
 import { wholeNumber } from "../../base/json/schema.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { SharedValuesView } from "../../gossip/shared-values.ts";
-import { recordPages } from "../containers/record-entry.ts";
 import { defaultNetworkName, numberOf } from "../networks/network.ts";
-import { SharedValue } from "../shared-value.ts";
+import { SharedValue, validItems } from "../shared-value.ts";
 
 export const protocolNumbers = { tcp: 6, udp: 17 } as const;
 /**
@@ -114,14 +113,26 @@ export function publishersIn(
 }
 
 /**
+ * Two fields of `recordPages` (features/containers/record-entry.ts). The router's core cannot import that module,
+ * because it depends on modules that do I/O.
+ */
+export const returnRoutePages = new SharedValue({
+  name: "KEY/endpoints/NUMBER",
+  schema: validItems(
+    v.object({ addresses: v.array(v.string()), returnRoutes: v.optional(v.array(v.string()), []) }),
+    Infinity,
+  ),
+});
+
+/**
  * Returns the published ports of the containers on `host`, or on all hosts. An approval has only a container's name.
  * That container's host resolves it, and lists the result in its record as return routes.
  */
 export function publishedPortsIn(values: SharedValuesView, host?: PeerKey) {
   const entries = [...values.all()].flatMap(([name, value]) =>
-    name.startsWith(host ?? "") && recordPages.keyOf(name) ? (recordPages.read(value) ?? []) : [],
+    name.startsWith(host ?? "") && returnRoutePages.keyOf(name) ? (returnRoutePages.read(value) ?? []) : [],
   );
-  return entries.flatMap(({ addresses, returnRoutes = [] }) =>
+  return entries.flatMap(({ addresses, returnRoutes }) =>
     returnRoutes.flatMap((id) => {
       const container = parseIpv4(addresses[0] ?? "");
       const publisher = parseIpv4(id.slice(0, id.indexOf(" ")));

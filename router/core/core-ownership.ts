@@ -4,10 +4,9 @@
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import type { DatapathInput } from "../../datapath/datapath-types.ts";
-import { recordPages } from "../../features/containers/record-entry.ts";
 import { declarations } from "../../features/networks/declaration.ts";
 import { declaredNetworks } from "../../features/networks/mesh-networks.ts";
-import { publishApprovals, publishedPortsIn, publishersIn } from "../../features/publish/ports.ts";
+import { publishApprovals, publishedPortsIn, publishersIn, returnRoutePages } from "../../features/publish/ports.ts";
 import { announcements } from "../../features/subnet-routes/announcement.ts";
 import { approvalsIn, routeApprovals, useApprovals } from "../../features/subnet-routes/approval.ts";
 import { grants } from "../../features/subnet-routes/offers.ts";
@@ -46,7 +45,7 @@ export function affectsRights(name: string): boolean {
  * every container, so they count only in a mesh that has both confined hosts and approved ports.
  */
 export function affectsPublishedPorts(name: string, self: PeerKey, rights: Rights | undefined): boolean {
-  return rights !== undefined && rights.clients.length > 0 && recordPages.keyOf(name)?.host === self;
+  return rights !== undefined && rights.clients.length > 0 && returnRoutePages.keyOf(name)?.host === self;
 }
 
 export function ownershipOf(
