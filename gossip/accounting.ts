@@ -24,10 +24,7 @@ export class Accounting {
   readonly #self: PeerKey;
   readonly #outbox: Outbox;
   readonly #unverified = new Budgets<PeerKey | "all">();
-  /**
-   * Keyed by source and destination. With one budget for each source, a host could use up another host's budget by
-   * asking it for large answers.
-   */
+  /** Keyed by `unicastKeyOf`. */
   readonly #unicasts = new Budgets<string>();
 
   constructor(self: PeerKey, outbox: Outbox) {
@@ -74,18 +71,27 @@ export class Accounting {
   }
 
   /** Whether the unicast's claimed source is within its budget. */
-  admitsUnicast(now: Millis, { source, destination }: Unicast): boolean {
-    if (!this.#unicasts.isExceeded(now, source + destination)) return true;
+  admitsUnicast(now: Millis, from: PeerKey, unicast: Unicast): boolean {
+    if (!this.#unicasts.isExceeded(now, unicastKeyOf(from, unicast))) return true;
     this.#outbox.counts.unicastsOverBudget++;
-    // A relay names nobody, because the source may only be answering the destination's questions.
-    if (destination === this.#self) this.#outbox.push({ kind: "over-budget", peer: source });
+    // In the other cases the source may be innocent: it may be answering requests, or a relay may be replaying.
+    if (unicast.destination === this.#self && unicast.source === from)
+      this.#outbox.push({ kind: "over-budget", peer: from });
     return false;
   }
 
   /** Charges the source of a unicast. Call this only if the unicast is verified and is not a replay. */
-  chargeUnicast(now: Millis, { source, destination }: Unicast, bytes: number): void {
-    this.#unicasts.charge(now, source + destination, Math.max(bytes, unicastCostMin), rates.unicasts);
+  chargeUnicast(now: Millis, from: PeerKey, unicast: Unicast, bytes: number): void {
+    this.#unicasts.charge(now, unicastKeyOf(from, unicast), Math.max(bytes, unicastCostMin), rates.unicasts);
   }
+}
+
+/**
+ * A source has a budget for each destination, so that no host can use it up by requesting large answers. Relayed
+ * unicasts have their own, because a relay can replay old ones that this router has forgotten.
+ */
+function unicastKeyOf(from: PeerKey, { source, destination }: Unicast): string {
+  return `${source} ${destination} ${from === source ? "direct" : "relayed"}`;
 }
 
 function costToNeighbour({ verdict, bytes }: Screened): number {

@@ -2,10 +2,9 @@
  * The gossip state machine. It moves opaque payloads on named channels: by broadcast tree, unicast and anti-entropy.
  *
  * Guarantees: a broadcast is delivered at most once at each peer, even while routes change. Anti-entropy repairs lost
- * broadcasts. Messages are forwarded byte for byte, also on unknown channels (accounting.ts).
- * No message from a neighbour causes an
- * exception or grows memory beyond the named limits. Gossip stores nothing on disk. Cost: O(hops on the tree) per
- * broadcast, O(1) per unicast, and after a change log2(neighbours) summaries per interval.
+ * broadcasts. Messages are forwarded byte for byte, even on unknown channels, within the budgets of accounting.ts. No
+ * message from a neighbour causes an exception or grows memory beyond the named limits. Gossip stores nothing on disk.
+ * Cost: O(hops on the tree) per broadcast, O(1) per unicast, and after a change log2(neighbours) summaries per interval.
  */
 
 import type { PeerKey } from "../base/host-id.ts";

@@ -62,12 +62,12 @@ export class Unicasts {
     const bytes = signed.original.length;
     // The first hop also limits the sum of a source's unicasts to all destinations.
     if (from === unicast.source) accounting.chargeNeighbour(from, signatureCost);
-    if (!accounting.admitsUnicast(now, unicast)) return;
+    if (!accounting.admitsUnicast(now, from, unicast)) return;
     const isForUs = unicast.destination === self;
     const isAuthentic = this.#verify(from, unicast, signed);
     const isNew = isAuthentic && (isForUs ? this.#seen : this.#relayed).admit(now, signed.signature);
     const sourcePays = isNew && isMember?.(unicast.source) !== false && isMember?.(unicast.destination) !== false;
-    if (sourcePays) accounting.chargeUnicast(now, unicast, bytes);
+    if (sourcePays) accounting.chargeUnicast(now, from, unicast, bytes);
     else accounting.chargeNeighbour(from, signatureCost + bytes);
     if (isForUs) {
       if (isNew) this.#deliver(unicast);

@@ -6,13 +6,15 @@ import { describe, expect, it } from "vitest";
 import { peerKeyOf } from "../base/host-id.ts";
 import { seededRandom } from "../base/random.ts";
 import { standInCrypto } from "../crypto/testing/stand-in.ts";
+import { rates, signatureCost } from "../gossip/budgets.ts";
 import { Fence } from "./fence.ts";
 import { OwnRecord } from "./own-record.ts";
 import { checkLinks, countLinks, findLink, forEachLink, packLinks, remoteAt } from "./packed-links.ts";
 import { decodeRecord, linksOf, type PeerRecord, signRecord } from "./peer-record.ts";
-import { decodePatch, type RecordPatch } from "./record-patch.ts";
+import { decodePatch, patchOf, type RecordPatch } from "./record-patch.ts";
 import { identities, keyOf, recordOf } from "./testing/records.ts";
 import { Topology } from "./topology.ts";
+import { encodeTopologyDelta } from "./wire.ts";
 
 const crypto = standInCrypto;
 const [owner] = identities;
@@ -215,4 +217,23 @@ describe("a link to a peer without a record yet", () => {
       }),
     );
   });
+});
+
+it("forged patches of a large record do not exhaust the budget of a relay that could not verify them", () => {
+  const random = seededRandom(1);
+  const links = Array.from({ length: 1_000 }, () => ({
+    peer: peerKeyOf(random.bytes(32)),
+    remote: "a".repeat(60),
+    outbound: true,
+  }));
+  const topology = new Topology(crypto, { self: keyOf(1), collectAfterMs: 1 });
+  expect(topology.merge(recordOf(0, [], { links }).bytes).kind).toBe("news");
+  const forged = patchOf(recordOf(0, [], { version: 2 }), 1, new Set());
+  const payload = encodeTopologyDelta({ records: [], patches: [forged.bytes] });
+  const checked = Array.from({ length: 1_000 }, () => topology.screen(payload, 0))
+    .flat()
+    .filter(({ verdict }) => verdict === "forged");
+  expect(checked.length).toBeGreaterThan(0);
+  expect(checked.reduce((sum, { bytes }) => sum + signatureCost + bytes, 0)).toBeLessThan(rates.neighbour.burst / 16);
+  expect(topology.merge(recordOf(0, [], { links, version: 2 }).bytes).kind).toBe("news");
 });

@@ -42,6 +42,11 @@ const deltaBytesSoftMax = 32_768;
 export const unverifiedPerDeltaMax = 4;
 /** How many results of signature checks may wait between `screen` and the merge. */
 const screenedMax = 1_024;
+/**
+ * A small patch takes as much work as the record that results from it. The sender of a forged patch pays for at most
+ * this many bytes, because it may be an honest relay that lacked the record and could not verify the patch.
+ */
+const senderPaysBytesMax = 4_096;
 
 export interface News {
   readonly kind: "news";
@@ -59,7 +64,7 @@ export type MergeOutcome =
   | { readonly kind: "known" }
   /** The author is over its budget. Anti-entropy delivers its record again. */
   | { readonly kind: "delayed"; readonly author: PeerKey }
-  /** A patch for a version that we lack, or (`unverified`) one whose result does not match its signature. */
+  /** A patch that we cannot apply now, or (`unverified`) one whose result does not match its signature. */
   | { readonly kind: "gap"; readonly unverified: boolean }
   | { readonly kind: "refused"; readonly reason: string };
 
@@ -85,6 +90,8 @@ export class Topology implements ChannelState {
   /** The peers that were reachable at some time, and so really exist. A member could invent the others. */
   readonly #proven = new Set<PeerKey>();
   readonly #budgets = new Budgets<PeerKey>();
+  /** Limits the patching of each record that is larger than `senderPaysBytesMax`. Anti-entropy then updates it. */
+  readonly #patchBudgets = new Budgets<PeerKey>();
   /** The results of the signature checks of `screen`, by record id, until the merge takes them. */
   readonly #screened = new Map<string, boolean>();
   /** When `screen` last accepted a record of each author. The merge follows at the same time. */
@@ -153,8 +160,10 @@ export class Topology implements ChannelState {
     if (candidate.kind === "gap" && candidate.unverified) return { verdict: "forged", bytes };
     if (candidate.kind !== "candidate") return { verdict: "unverified", bytes };
     const { record } = candidate;
-    // A small patch takes as much work as the whole record that results from it.
-    const forged = { verdict: "forged", bytes: record.bytes.length } as const;
+    const forged = {
+      verdict: "forged",
+      bytes: Math.max(bytes, Math.min(record.bytes.length, senderPaysBytesMax)),
+    } as const;
     const earlier = this.#screened.get(record.id);
     if (earlier !== undefined) return earlier ? { verdict: "unverified", bytes } : forged;
     if (this.#budgets.isExceeded(this.#now, record.key)) return { verdict: "delayed", bytes, author: record.key };
@@ -216,6 +225,11 @@ export class Topology implements ChannelState {
     const order = known.incarnation - patch.incarnation || known.version - patch.version;
     if (order >= 0) return { kind: "known" };
     if (this.#isDelayed(known.key)) return { kind: "delayed", author: known.key };
+    const unpaidBytes = known.bytes.length - senderPaysBytesMax;
+    if (unpaidBytes > 0 && goesOnto(patch, known)) {
+      if (this.#patchBudgets.isExceeded(this.#now, known.key)) return { kind: "gap", unverified: false };
+      this.#patchBudgets.charge(this.#now, known.key, unpaidBytes, rates.smallAuthor);
+    }
     const result = patched(known, patch);
     const decodedResult = result && this.#decode(result);
     if (!decodedResult?.ok) return { kind: "gap", unverified: !known.withdrawn && goesOnto(patch, known) };
