@@ -12,7 +12,7 @@ import { derived, type Input, Revision } from "../base/input.ts";
 import { jsonIn } from "../base/json/values.ts";
 import { getOrCreate } from "../base/maps.ts";
 import type { RestrictionKind } from "../base/restriction-kinds.ts";
-import type { SharedValuesView } from "../gossip/shared-values.ts";
+import type { Named, SharedValuesView } from "../gossip/shared-values.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
 import { contentOf, type Scope } from "./requirement.ts";
 
@@ -35,10 +35,14 @@ interface Declaration<Name, Value> {
    */
   isWithin?(value: NoInfer<Value>, networks: readonly GrantedNetwork[]): boolean;
   /**
-   * Returns how many items readers index for the value, which its author pays for (gossip/README.md#budgets). It is
-   * needed only if that can be far more than the elements of the value's JSON text.
+   * Returns how many items readers index when `before` becomes `after`, beside the author's `others` of this kind. The
+   * author pays for them (gossip/README.md#budgets). It is needed only if they can far outnumber the JSON elements.
    */
-  itemsOf?(value: NoInfer<Value>): number;
+  itemsOf?(
+    after: NoInfer<Value> | undefined,
+    before: NoInfer<Value> | undefined,
+    others: readonly NoInfer<Value>[],
+  ): number;
   /** Set this if writing or withdrawing the value can restrict access. Admins then check that hosts enforce it. */
   readonly restricts?: RestrictionKind;
   /**
@@ -103,10 +107,15 @@ export class SharedValue<const Name extends string, Value> {
     return this.#read.get(bytes);
   }
 
-  /** Returns the declaration's `itemsOf` for an encoded value, or 0 if the value is invalid. */
-  itemsIn(bytes: Uint8Array): number {
-    const value = this.read(bytes);
-    return value === undefined ? 0 : (this.declaration.itemsOf?.(value) ?? 0);
+  /** Returns the declaration's `itemsOf` for a change to the `stored` values of its author. */
+  itemsIn(change: Named, stored: readonly Named[]): number {
+    if (this.declaration.itemsOf === undefined) return 0;
+    const before = stored.find(({ name }) => name === change.name);
+    const others = stored
+      .filter((other) => other !== before && this.#pattern.test(other.name))
+      .map(({ value }) => this.read(value))
+      .filter((value) => value !== undefined);
+    return this.declaration.itemsOf(this.read(change.value), this.read(before?.value), others);
   }
 
   write(value: Value | undefined): Uint8Array | undefined {

@@ -94,7 +94,7 @@ function broadcast(channel: string, payload: Uint8Array): Uint8Array {
 
 function shared(author: Identity, version: number, text: string | undefined, name = "v"): Uint8Array {
   const content = contentOf({
-    name: `${author.key}/${name}`,
+    name: name.startsWith("policy/") ? name : `${author.key}/${name}`,
     value: text === undefined ? undefined : utf8Encode(text),
   });
   return broadcast("values", encodeRecords([signRecord(crypto, author, valuesDomain, { epoch: 0, version, content })]));
@@ -150,14 +150,17 @@ test("a forged value is not parsed or forwarded, and its sender pays", () => {
 test("a value with many tiny elements costs more than its bytes, but an admin's removal never waits", () => {
   const router = new Router(farId);
   const dense = `[${"0,".repeat(60_000)}0]`;
+  router.receive(relayId, shared(admin, 1, "{}", "policy/p"));
+  expect(router.values.get("policy/p")).toBeDefined();
   for (const author of [honest, admin]) {
     for (let version = 1; version <= 75; version++) router.receive(relayId, shared(author, version, dense));
     router.receive(relayId, shared(author, 76, undefined));
   }
-  expect([...router.named]).toEqual([honest.key]);
+  expect([...router.named]).toEqual([honest.key, admin.key]);
   // The 70th version overdraws the budget, and is still stored.
   expect(router.values.recordOf(`${honest.key}/v`)?.version).toBe(70);
-  expect(router.values.get(`${admin.key}/v`)).toBeUndefined();
+  router.receive(relayId, shared(admin, 2, undefined, "policy/p"));
+  expect(router.values.get("policy/p")).toBeUndefined();
 });
 
 test("a confined host can start 2,000 containers at 10 per second without a delay", () => {
@@ -178,4 +181,14 @@ test("a host that is confined later keeps only 1 MiB of values, even after a res
   router.confined.add(honest.key);
   router.values.step(0, { kind: "authors-changed" });
   expect([router.values.status().records, router.load().status().records]).toEqual([10, 10]);
+});
+
+test("a relay that has collected a host's unicasts cannot use them to block or blame that host", () => {
+  const router = new Router(farId);
+  for (let sent = 0; sent < 350; sent++) router.receive(hostile, unicast(honest));
+  expect(router.unicastSources.splice(0).length).toBeLessThan(350);
+  router.receive(honest, unicast(honest, 1));
+  expect(router.unicastSources).toEqual([honest.key]);
+  for (let sent = 0; sent < 350; sent++) router.receive(hostile, unicast(hostile));
+  expect([...router.named]).toEqual([hostile.key]);
 });

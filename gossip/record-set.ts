@@ -90,6 +90,8 @@ export interface RecordKind<T> {
   readonly total?: TotalLimit;
   /** Returns the author's budget, or undefined if it is exempt. Budgets need a call of `setTime` every few seconds. */
   rateOf?(author: PeerKey): Rate | undefined;
+  /** If some records of this author must never wait for its budget, returns the test for them. They cost nothing. */
+  exemptionOf?(author: PeerKey): ((record: SignedRecord<T>) => boolean) | undefined;
   /** Returns the cost of a verified record, if its readers have more work than its size suggests. Must not throw. */
   costOf?(record: SignedRecord<T>): number;
 }
@@ -351,7 +353,7 @@ export class RecordSet<T> {
     const screened = this.#screened.get(id);
     if (screened !== undefined) return this.#verify(screened) ? "known" : "forged";
     if (this.#ids.has(id) || this.#waiting.get(id) !== undefined) return "known";
-    if (this.#isOverBudget(authorOf(bytes))) return "delayed";
+    if (this.#isDelayed(bytes)) return "delayed";
     const read = this.#decodeCached(bytes)?.record;
     if (!read?.ok) return "unverified";
     const record = read.value;
@@ -368,15 +370,21 @@ export class RecordSet<T> {
       // This host's own records are free: after its disk was restored from a backup, the host must get its newer
       // records back from its neighbours at once.
       const rate = record.author === this.#deps.identity.key ? undefined : this.#kind.rateOf?.(record.author);
-      if (rate === undefined) return true;
+      if (rate === undefined || this.#kind.exemptionOf?.(record.author)?.(record)) return true;
       const cost = Math.max(signatureCost, record.bytes.length, this.#kind.costOf?.(record) ?? 0);
       this.#budgets.charge(this.#elapsedMs, record.author, cost, rate);
       return true;
     });
   }
 
-  #isOverBudget(author: PeerKey): boolean {
-    return this.#budgets.isExceeded(this.#elapsedMs, author) && this.#kind.rateOf?.(author) !== undefined;
+  /** Whether the record must wait for the budget of its claimed author. It is decoded only if it could be exempt. */
+  #isDelayed(bytes: Uint8Array): boolean {
+    const author = authorOf(bytes);
+    if (!this.#budgets.isExceeded(this.#elapsedMs, author) || this.#kind.rateOf?.(author) === undefined) return false;
+    const isExempt = this.#kind.exemptionOf?.(author);
+    if (isExempt === undefined) return true;
+    const read = this.#decodeCached(bytes)?.record;
+    return !read?.ok || !isExempt(read.value);
   }
 
   #mergeOne(bytes: Uint8Array, changes: Changes<SignedRecord<T>>): void {
@@ -385,7 +393,7 @@ export class RecordSet<T> {
     this.#screened.delete(id);
     if (this.#ids.has(id)) return;
     // A screened record is paid for, even if it has overdrawn its author's budget.
-    if (screened === undefined && this.#isOverBudget(authorOf(bytes))) {
+    if (screened === undefined && this.#isDelayed(bytes)) {
       this.#delayed++;
       return;
     }

@@ -78,8 +78,8 @@ export interface SharedValuesDeps {
   readonly validate?: ((name: string, value: Uint8Array) => void) | undefined;
   /** Whether a name is of a kind that this release does not know. Absent: every kind is known. */
   readonly isUnknown?: ((name: string) => boolean) | undefined;
-  /** Returns how many items the readers of a value index for it. Absent: none. */
-  readonly itemsOf?: ((name: string, value: Uint8Array) => number) | undefined;
+  /** Returns how many items readers index after a change. `stored` has the author's values, if it is confined. */
+  readonly itemsOf?: ((change: Named, stored: readonly Named[]) => number) | undefined;
   /** Decides who may write what. If absent, every host may write every name that does not belong to another host. */
   readonly authors?: Authors | undefined;
 }
@@ -143,7 +143,7 @@ const repeatsMax = 3;
 
 export const valuesDomain: SignatureDomain = { kind: "value", context: new Uint8Array(0) };
 
-interface Named {
+export interface Named {
   readonly name: string;
   readonly value: Uint8Array | undefined;
 }
@@ -193,14 +193,13 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
           : this.#limitOf(author),
       // This host's own values are never evicted: without its labels, it could not enforce its containers' policies.
       total: { ...totalLimit, isProtected: (author) => author === this.#self || this.#isAdmin(author as PeerKey) },
-      rateOf: (author) => {
-        // An admin's revocation or policy must never wait.
-        if (this.#isAdmin(author)) return undefined;
-        return this.#isConfined(author) ? rates.smallAuthor : rates.author;
-      },
+      rateOf: (author) => (this.#isConfined(author) ? rates.smallAuthor : rates.author),
+      // A policy or revocation must never wait, even if the admin's containers restart in a loop.
+      exemptionOf: (author) => (this.#isAdmin(author) ? ({ value }) => needsAdmin(value.name) : undefined),
       costOf: ({ author, value }) => {
-        const storedBytes = this.#isConfined(author) ? this.#set.usage(author).bytes : 0;
-        return readingCostOf(value, itemsOf) + storedByteCost * storedBytes;
+        if (!this.#isConfined(author)) return readingCostOf(value, [], itemsOf);
+        const stored = this.#set.inGroup(author).map((record) => record.value);
+        return readingCostOf(value, stored, itemsOf) + storedByteCost * this.#set.usage(author).bytes;
       },
     };
     this.#set = new RecordSet(kind, { crypto, identity, durable });
@@ -457,13 +456,14 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
 }
 
 /** Estimates the work of a value's readers, which a short text can make large with many tiny elements or items. */
-function readingCostOf({ name, value }: Named, itemsOf: SharedValuesDeps["itemsOf"]): number {
-  if (value === undefined || !isShallow(value)) return 0;
+function readingCostOf(change: Named, stored: readonly Named[], itemsOf: SharedValuesDeps["itemsOf"]): number {
+  const { value = new Uint8Array() } = change;
+  if (!isShallow(value)) return 0;
   let elements = 0;
   for (let at = value.indexOf(comma); at !== -1; at = value.indexOf(comma, at + 1)) elements++;
   let items = 0;
   try {
-    items = itemsOf?.(name, value) ?? 0;
+    items = itemsOf?.(change, stored) ?? 0;
   } catch {
     // `validate` throws for the same value, so no reader will index it.
     ignoreError("unreadable-value-is-refused");

@@ -20,7 +20,7 @@ import { areSameItems } from "../../base/lists.ts";
 import { grantsNetwork } from "../../mesh/members/terms.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { HostRecord } from "./host-record.ts";
-import { itemsOf, itemsOfHostMax, type RecordEntry, recordPages, textOf } from "./record-entry.ts";
+import { itemsOf, itemsOfHostMax, type RecordEntry, recordPages, surplusInterfaces, textOf } from "./record-entry.ts";
 
 export interface DirectoryEntry extends RecordEntry {
   /** The host that signed the entry. */
@@ -210,12 +210,12 @@ export class Directory {
     // record's host reports the excess.
     const pages = [...(this.#pages.get(host) ?? [])].sort();
     let room = itemsOfHostMax;
-    return pages
-      .flatMap((page) => recordPages.read(this.#deps.values.get(page)) ?? [])
-      .filter((entry) => {
-        room -= itemsOf(entry);
-        return room >= 0;
-      });
+    const entries = pages.flatMap((page) => recordPages.read(this.#deps.values.get(page)) ?? []);
+    const surplus = surplusInterfaces(entries);
+    return entries.filter((entry) => {
+      room -= itemsOf(entry);
+      return room >= 0 && !surplus.has(entry);
+    });
   }
 
   /**

@@ -21,6 +21,7 @@ import type { EndpointRow } from "./endpoint-row.ts";
 import { exposedOwner, gatewayOwner, hostOwner, hostsPrefix } from "./owners.ts";
 import {
   type Annotations,
+  addressesOfContainerMax,
   entriesOf,
   fittingPartOf,
   itemsOf,
@@ -29,6 +30,7 @@ import {
   type RecordEntry,
   recordPages,
   refusalOf,
+  surplusInterfaces,
   textOf,
 } from "./record-entry.ts";
 import { publicLabelsOf } from "./shared-labels.ts";
@@ -288,6 +290,10 @@ function exceededLimitsOf(entries: readonly RecordEntry[]): readonly string[] {
   if (items > itemsOfHostMax)
     reasons.push(
       `this host has ${items} containers, added DNS names, addresses and MACs together, and the limit is ${itemsOfHostMax}. Remove stopped containers or names`,
+    );
+  for (const { name, id } of surplusInterfaces(entries))
+    reasons.push(
+      `${name ?? id} has more than ${addressesOfContainerMax} addresses and DNS servers on all its interfaces together. Detach it from some networks`,
     );
   return [...new Set(reasons)];
 }

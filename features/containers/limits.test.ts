@@ -129,4 +129,36 @@ test("too many names of a stopped container are a warning, and so are too many e
   ]);
   expect(warningsFor(many(itemsOfHostMax, () => stopped))).toEqual([]);
   expect(warningsFor(many(itemsOfHostMax + 1, () => stopped))).toEqual([expect.stringContaining("the limit is 32768")]);
+  const interfaces = many(
+    17,
+    (network): RecordEntry => ({ ...stopped, kind: "container", network, addresses: many(256, ipAt) }),
+  );
+  expect(warningsFor(interfaces.slice(1))).toEqual([]);
+  expect(warningsFor(interfaces)).toEqual([expect.stringContaining("c has more than 4096 addresses")]);
+});
+
+test("the author of a tiny page pays for the entries on other pages that readers must index again", () => {
+  const entry = (id: string, addresses = 0): RecordEntry => ({
+    kind: "container",
+    id,
+    network: 0,
+    addresses: many(addresses, ipAt),
+    names: [],
+  });
+  const page = (number: number, entries: readonly RecordEntry[]) => ({
+    name: recordPages.nameOf({ host: a, id: String(number) }),
+    value: recordPages.write(entries),
+  });
+  const large = page(
+    1,
+    many(10, () => entry("large", 199)),
+  );
+  expect(recordPages.itemsIn(page(0, [entry("other")]), [large])).toBe(1);
+  expect(recordPages.itemsIn(page(0, [entry("large")]), [large])).toBe(2_001);
+  expect(recordPages.itemsIn(page(0, []), [page(0, [entry("large")]), large])).toBe(2_000);
+  const full = page(
+    1,
+    many(itemsOfHostMax / 256, (at) => entry(`c${at}`, 255)),
+  );
+  expect(recordPages.itemsIn(page(0, [entry("other")]), [full])).toBe(257);
 });

@@ -58,6 +58,8 @@ const entriesOfPageMax = 1_024;
  * them again whenever an address range passes to another host.
  */
 export const itemsOfHostMax = 32_768;
+/** The limit for all interfaces of a container. Policies read all of its addresses again when one interface changes. */
+export const addressesOfContainerMax = 4_096;
 /** Beyond this many addresses of an entry and dots in a name, each further one counts in full (`itemsOf`). */
 const ordinaryAddressesMax = 4;
 const ordinaryDotsMax = 7;
@@ -203,7 +205,7 @@ export const recordPages = new SharedValue({
   name: "KEY/endpoints/NUMBER",
   schema: validItems<RecordEntry>(Entry, entriesOfPageMax),
   toJson: (page) => (page.length === 0 ? undefined : page),
-  itemsOf: (page) => page.reduce((sum, entry) => sum + itemsOf(entry), 0),
+  itemsOf: (after, before, others) => itemsOfChange(after ?? [], before ?? [], others.flat()),
   isWithin: (page, networks) => page.every(({ network }) => grantsNetwork(networks, network)),
 });
 
@@ -266,11 +268,49 @@ export function fittingPartOf(entry: RecordEntry): RecordEntry | undefined {
  * Returns how much an entry counts against `itemsOfHostMax`. The DNS server indexes each pair of a name and an address,
  * and each parent domain of a name. The few that an ordinary container has count for little.
  */
-export function itemsOf({ addresses, names, macs = [], floating = [] }: RecordEntry): number {
+export function itemsOf(entry: RecordEntry): number {
+  return getOrCreate(itemCounts, entry, () => countItems(entry));
+}
+
+const itemCounts = new WeakMap<RecordEntry, number>();
+
+/** Returns the entries that take their container beyond `addressesOfContainerMax`. Other hosts ignore them. */
+export function surplusInterfaces(entries: readonly RecordEntry[]): ReadonlySet<RecordEntry> {
+  const counts = new Map<string, number>();
+  const surplus = new Set<RecordEntry>();
+  for (const entry of entries) {
+    const { kind, id, addresses, floating = [], resolvers = [] } = entry;
+    if (kind !== "container") continue;
+    const count = (counts.get(id) ?? 0) + addresses.length + floating.length + resolvers.length;
+    counts.set(id, count);
+    if (count > addressesOfContainerMax) surplus.add(entry);
+  }
+  return surplus;
+}
+
+/**
+ * Returns how many items readers index when a page changes. Even a tiny page makes them read its containers' entries on
+ * the `other` pages again, and can move one more entry across `itemsOfHostMax`.
+ */
+function itemsOfChange(
+  after: readonly RecordEntry[],
+  before: readonly RecordEntry[],
+  other: readonly RecordEntry[],
+): number {
+  const sum = (entries: readonly RecordEntry[]) => entries.reduce((items, entry) => items + itemsOf(entry), 0);
+  const ids = new Set([...after, ...before].map(({ id }) => id));
+  const related = other.filter(({ kind, id }) => kind === "container" && ids.has(id));
+  const isFull = sum(other) + Math.max(sum(after), sum(before)) > itemsOfHostMax;
+  const moved = isFull ? other.reduce((most, entry) => Math.max(most, itemsOf(entry)), 0) : 0;
+  return Math.min(itemsOfHostMax, sum(after) + sum(related) + moved);
+}
+
+function countItems({ addresses, names, macs = [], floating = [], resolvers = [] }: RecordEntry): number {
   const ordinary = Math.min(addresses.length, ordinaryAddressesMax);
   const pairs = Math.floor((names.length * Math.max(1, ordinary)) / 16) + names.length * (addresses.length - ordinary);
   const deepLabels = names.reduce((sum, { name }) => sum + Math.max(0, dotsIn(name) - ordinaryDotsMax), 0);
-  return 1 + addresses.length + macs.length + floating.length + pairs + deepLabels;
+  const extraResolvers = Math.max(0, resolvers.length - ordinaryAddressesMax);
+  return 1 + addresses.length + macs.length + floating.length + extraResolvers + pairs + deepLabels;
 }
 
 function dotsIn(name: string): number {

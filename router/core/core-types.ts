@@ -7,7 +7,7 @@ import type { Crypto } from "../../crypto/crypto.ts";
 import type { DatapathInput, DatapathOptions, DatapathOutput } from "../../datapath/datapath-types.ts";
 import type { ToProcess } from "../../datapath/process-messages.ts";
 import type { DecodeCache } from "../../gossip/decode-cache.ts";
-import type { SharedValuesDeps, SharedValuesInput, SharedValuesOutput } from "../../gossip/shared-values.ts";
+import type { Named, SharedValuesDeps, SharedValuesInput, SharedValuesOutput } from "../../gossip/shared-values.ts";
 import type {
   AppliedInput,
   AppliedOutput,
@@ -34,7 +34,7 @@ export interface RouterDeps {
    */
   readonly isWithinNetworks?: (networks: readonly GrantedNetwork[], name: string, value: Uint8Array) => boolean;
   /** Returns undefined for a shared value whose kind this release does not know. If absent, all kinds are known. */
-  readonly kindOf?: (name: string) => { itemsIn(value: Uint8Array): number } | undefined;
+  readonly kindOf?: (name: string) => { itemsIn(change: Named, stored: readonly Named[]): number } | undefined;
 }
 
 /** The options of all machines, without those that `core-machines.ts` derives. Defaults live in `config.ts`. */

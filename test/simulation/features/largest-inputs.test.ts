@@ -1,15 +1,27 @@
 /**
- * A router with all features reads the largest value of each kind that a member may share, and the largest records of
- * the ring and the topology. Its work must be proportional to their size. Work is counted, not timed.
+ * A router with all features reads the largest value of each kind, and the largest records of
+ * the ring, the topology and membership. Its work must be proportional to their size. Work is counted, not timed.
  */
 import { expect, test } from "vitest";
+import { routeNamesMax } from "../../../api/announced-routes.ts";
 import { formatIpv4 } from "../../../base/address.ts";
 import { fromHex, utf8Encode } from "../../../base/bytes.ts";
 import type { PeerKey } from "../../../base/host-id.ts";
+import { standInCrypto } from "../../../crypto/testing/stand-in.ts";
 import { encodeRecords, signRecord } from "../../../gossip/signed-record.ts";
 import type { Ipam } from "../../../ipam-crdt/ipam.ts";
 import { encodeContent, floatingMax, type RingContent, ringKindName, tokensMax } from "../../../ipam-crdt/record.ts";
 import { encodeRingDelta } from "../../../ipam-crdt/wire.ts";
+import { keptMax } from "../../../mesh/members/floor.ts";
+import {
+  admissionOf,
+  encodeStatement,
+  invitationsMax,
+  membersKindName,
+  type Statement,
+} from "../../../mesh/members/statement.ts";
+import { noTerms } from "../../../mesh/members/terms.ts";
+import { recoveryKey, unixMs, withTwoAdmins } from "../../../mesh/members/testing/host.ts";
 import { signRecord as signPeerRecord } from "../../../mesh/peer-record.ts";
 import { Topology } from "../../../mesh/topology.ts";
 import { linksPerRecordMax } from "../../../mesh/wire.ts";
@@ -69,8 +81,10 @@ const pages = (entries: number, fields: (at: number) => object) =>
     })),
   );
 
-/** The kind, what is large, and the values. */
-const largest: readonly (readonly [string, string, readonly unknown[]])[] = [
+/** `id` replaces NAME in the kind. */
+type Case = readonly [kind: string, whatIsLarge: string, values: readonly unknown[], id?: string];
+
+const largest: readonly Case[] = [
   [
     "endpoints/NUMBER",
     "one container's addresses",
@@ -157,14 +171,74 @@ const largest: readonly (readonly [string, string, readonly unknown[]])[] = [
   ["feature-level", "a level", [{ level: Number.MAX_SAFE_INTEGER }]],
 ];
 
-test("each kind that a member may share has a case", () => {
-  const ofMembers = kinds.map(({ declaration }) => declaration.name).filter((name) => name.startsWith("KEY/"));
-  expect(new Set(largest.map(([kind]) => `KEY/${kind}`))).toEqual(new Set(ofMembers));
+const labels = (count: number) => Object.fromEntries(times(count, (at) => [`l${at}`, "v"]));
+const policy = (ingress: readonly object[]) => [{ podSelector: {}, ingress }];
+
+/** The kinds that only admins write. */
+const largestOfAdmins: readonly Case[] = [
+  [
+    "policy/NAME",
+    "address blocks",
+    policy([{ from: times(3_000, (at) => ({ ipBlock: { cidr: `${outside(2 * at)}/32` } })) }]),
+    "default/large",
+  ],
+  [
+    "policy/NAME",
+    "exceptions",
+    policy([{ from: [{ ipBlock: { cidr: "172.16.0.0/12", except: times(6_000, (at) => `${outside(2 * at)}/32`) } }] }]),
+    "default/large",
+  ],
+  ["policy/NAME", "ports", policy([{ ports: times(8_000, (at) => ({ port: 1 + 2 * at })) }]), "default/large"],
+  [
+    "policy/NAME",
+    "rules",
+    policy(
+      times(1_500, (at) => ({
+        from: [{ podSelector: { matchLabels: { app: `a${at}` } } }],
+        ports: [{ port: 1 + at }],
+      })),
+    ),
+    "default/large",
+  ],
+  [
+    "cluster-policy/NAME",
+    "networks",
+    [
+      {
+        tier: "Admin",
+        priority: 1,
+        subject: { namespaces: {} },
+        egress: times(25, (rule) => ({
+          action: "Deny",
+          to: times(10, (peer) => ({ networks: times(25, (at) => `${outside(500 * rule + 50 * peer + 2 * at)}/32`) })),
+        })),
+      },
+    ],
+    "large",
+  ],
+  ["namespace/NAME", "labels", [labels(10_000)], "default"],
+  [
+    "route/KEY/NAME",
+    "names",
+    [{ names: times(routeNamesMax, (at) => ({ name: `n${at}`, address: outside(at) })) }],
+    "172.16.0.0/16",
+  ],
+  ["services/NAME", "ranges", [{ order: 0, ranges: times(4_096, (at) => `${outside(256 * at)}/24`) }], "c"],
+  ["publish/KEY/NAME", "ports", [{}], "weave/db/1-65535/tcp"],
+  ["route-use/KEY/NAME", "addresses", [{}], "0.0.0.0/0"],
+  ["name/KEY/NAME", "names", [{}], ":.apps"],
+  ["accepted/KEY/NAME", "fields", [{ implied: true }], "h"],
+  ["node-role/KEY", "fields", [{ cluster: "c", id: hex(1, 16) }]],
+];
+const cases = [...largest.map(([kind, what, values]): Case => [`KEY/${kind}`, what, values]), ...largestOfAdmins];
+
+test("each kind of shared value has a case", () => {
+  expect(new Set(cases.map(([kind]) => kind))).toEqual(new Set(kinds.map(({ declaration }) => declaration.name)));
 });
 
-test.for(largest)("%s with the most %s", ([kind, , values]) =>
+test.for(cases)("%s with the most %s", ([kind, , values, id = ""]) =>
   inOwnTask(() => {
-    // The author is the founder, which owns most addresses and whose values no budget delays.
+    // The author is the founder, which owns most addresses.
     const world = worldOf(alike(2));
     const [author, reader] = [world.host(0), world.host(1)];
     const site = new Site(world, new Lan(world), reader);
@@ -186,18 +260,15 @@ test.for(largest)("%s with the most %s", ([kind, , values]) =>
     expect(site.router?.table.all()).toHaveLength(1);
 
     const shared = values.map((json, at) => ({
-      name: `${author.identity.key}/${kind.replace("NUMBER", String(at))}`,
+      name: kind.replace("KEY", author.identity.key).replace("NUMBER", String(at)).replace("NAME", id),
       value: utf8Encode(JSON.stringify(json)),
     }));
-    // Each change may take time in proportion to all pages of its author, so only the last two pages are measured.
-    const measured = shared.slice(-2);
-    for (const { name, value } of shared.slice(0, -2)) share(name, value);
-    world.run(2_000);
+    for (const { name, value } of shared) expect(kindOf(name)?.declaration.check?.(name, value)).toBeUndefined();
     const work = workOf(() => {
-      for (const { name, value } of measured) share(name, value);
+      for (const { name, value } of shared) share(name, value);
       world.run(2_000);
       for (const { name } of shared) expect(kindOf(name)?.read(reader.router?.values.get(name)) ?? []).not.toEqual([]);
-      for (const { name } of measured) share(name);
+      for (const { name } of shared) share(name);
       world.run(2_000);
     });
     expect(world.violations).toEqual([]);
@@ -282,5 +353,40 @@ test("a topology record with the most links", () => {
   expectLinear(
     workOf(() => expect(topology.merge(bytes).kind).toBe("news")),
     bytes.length,
+  );
+});
+
+const keyAt = (at: number) => hex(1 + at, 64) as PeerKey;
+const admissions = times(1_000, (at) => admissionOf({ peer: keyAt(at), name: "same" }, unixMs / 1_000));
+const invitations = times(invitationsMax, (at) => ({
+  key: keyAt(at),
+  uses: 1,
+  expires: unixMs / 1_000 + 60,
+  terms: noTerms,
+}));
+
+test.for<readonly [string, readonly Statement[]]>([
+  ["a full payload of hosts with one name", admissions],
+  ["a full payload of removals", admissions.map((admission) => ({ ...admission, ejected: true }))],
+  ["the most invitations", [{ kind: "invitations", open: invitations, cancelled: invitations }]],
+  ["the largest floor", [{ kind: "floor", below: 1 + keptMax, kept: new Set(times(keptMax, (at) => 1 + at)) }]],
+])("membership with %s", ([, statements]) => {
+  const [admin, , reader] = withTwoAdmins();
+  const domain = { kind: membersKindName, context: recoveryKey.publicKey };
+  const records = statements.map((statement, at) =>
+    signRecord(standInCrypto, admin.identity, domain, {
+      epoch: 0,
+      version: unixMs + 100 + at,
+      content: encodeStatement(statement),
+    }),
+  );
+  const work = workOf(() => {
+    reader.take(reader.members.step(0, { kind: "merge", payload: encodeRecords(records) }));
+    reader.members.status();
+  });
+  expect(records.filter(({ id }) => !reader.disk.has(`${membersKindName}/${id}`)).length).toBe(0);
+  expectLinear(
+    work,
+    records.reduce((sum, { content }) => sum + content.length, 0),
   );
 });
