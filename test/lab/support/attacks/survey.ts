@@ -378,9 +378,29 @@ export function describeSurveys(setups: readonly Setup[]): void {
         await soon(() => host.sh("weave doctor || :")).toContain("the mesh reaches no port of this host");
         await host.sh("firewall-cmd --reload");
         await soon(reached).toContain(`member (own) > host tcp4 ${ports.open}`);
+        expect(await reached()).not.toContain(closed);
+        // The reload has deleted the rules that isolate Docker's own networks, and Docker 28 does not restore them all.
+        if (setup.docker) {
+          await lab.restartDocker(name);
+          for (const machine of ["database", "neighbour", "web", "shop"] as const) await host.find(machine);
+          await soon(reached).toContain("member (own) > web icmp4 0");
+        }
         const arrivals = await host.expectClosed("expose");
         expect(arrivals).toContain("member (own) > web icmp4 0");
         expect(arrivals).toContain(`web (own) > host tcp4 ${socketPort}`);
+      });
+
+    if (setup.firewall === "firewalld" && setup.docker)
+      test("a route leads to the LAN, and opens no port of its gateway that firewalld closes", async () => {
+        const network = `${networks.lan[1]}0/24`;
+        const reached = async () => (await host.survey({ senders: ["member"], forged: {} })).map(keyOf);
+        const advice = await host.sh(`weave hide; weave route add ${network} 2>&1`);
+        await lab.sh("h1", /weave route approve .*/.exec(advice)?.[0] ?? "false");
+        await soon(reached).toContain("member (own) > lan icmp4 0");
+        const arrivals = await reached();
+        await host.sh(`weave route rm ${network}`);
+        expect(arrivals).toContain(`member (own) > host tcp4 ${ports.open}`);
+        expect(arrivals).not.toContain(`member (own) > host tcp4 ${ports.closed}`);
       });
 
     test("weave publish opens one port", async () => {
