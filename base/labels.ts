@@ -22,7 +22,7 @@ export function isLabelValue(text: string): boolean {
 }
 
 /**
- * Replaces the value of a label that may be secret (features/discovery/README.md#labels-and-policies). It is a valid
- * value, so it passes wherever labels do.
+ * Replaces the value of a label that may be secret (features/discovery/README.md#labels-and-policies). It is not a
+ * valid value, because the owner of a pod could otherwise set it, and so escape a policy that selects with `NotIn`.
  */
-export const hiddenValue = "weave.hidden";
+export const hiddenValue = "(hidden)";

@@ -11,7 +11,7 @@ import { hashOf, utf8Encode } from "../../base/bytes.ts";
 import { parseIp } from "../../base/ip.ts";
 import { mapOf, wholeNumber } from "../../base/json/schema.ts";
 import { shown } from "../../base/json/values.ts";
-import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
+import { hiddenValue, isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { isPrintable, printable } from "../../base/printable.ts";
 import { containerIdPattern, isClosed } from "../../host/containers/attachment.ts";
@@ -99,13 +99,14 @@ const Name = v.object({
     ),
   ),
 });
-const LabelsSchema: v.GenericSchema<unknown, Labels> = v.pipe(
-  mapOf(textThat(isLabelKey), textThat(isLabelValue)),
-  v.maxEntries(itemsMax, tooMany("labels", "Remove some")),
-);
+const labelsWith = (isValue: (text: string) => boolean): v.GenericSchema<unknown, Labels> =>
+  v.pipe(mapOf(textThat(isLabelKey), textThat(isValue)), v.maxEntries(itemsMax, tooMany("labels", "Remove some")));
 const Address = textThat((text) => parseIp(text) === text);
 const PrintableName = textThat((name) => isPrintable(name, nameBytesMax));
-const LabelledSchema = v.object({ namespace: textThat(isNamespace), labels: LabelsSchema });
+const LabelledSchema = v.object({
+  namespace: textThat(isNamespace),
+  labels: labelsWith((text) => text === hiddenValue || isLabelValue(text)),
+});
 const Port = v.object({
   name: PrintableName,
   protocol: v.picklist(["TCP", "UDP", "SCTP"]),
@@ -154,7 +155,7 @@ const entrySchema = (listOf: ListSchema) =>
     asPod: v.optional(
       v.object({
         ...LabelledSchema.entries,
-        namespaceLabels: LabelsSchema,
+        namespaceLabels: labelsWith(isLabelValue),
         ports: listOf(Port, tooMany("named ports", "Name fewer ports")),
       }),
     ),
@@ -216,22 +217,27 @@ export function displayName(name: string): string {
 
 /** Refuses an entry that other hosts would ignore in whole or in part. @throws POLICY_INVALID, RECORD_ENTRY_REFUSED */
 export function assertPublishable(entry: RecordEntry): void {
+  const name = shownNameOf(entry);
+  const wrongLabel = entry.labelled && labelProblemOf(entry.labelled);
+  if (wrongLabel !== undefined) throw apiError("POLICY_INVALID", `labels of ${name}: ${wrongLabel}`, { object: name });
   const refusal = refusalOf(entry);
   if (refusal !== undefined) throw refusal;
 }
 
-/** Returns the error that `assertPublishable` would throw, or undefined if the entry is valid. O(size of the entry). */
+function shownNameOf(entry: RecordEntry): string {
+  return displayName(entry.name ?? entry.names[0]?.name ?? entry.id);
+}
+
+/** Returns why other hosts would ignore any part of the entry, or undefined if it is valid. O(size of the entry). */
 export function refusalOf(entry: RecordEntry): Error | undefined {
-  const name = displayName(entry.name ?? entry.names[0]?.name ?? entry.id);
-  const wrongLabel = entry.labelled && labelProblemOf(entry.labelled);
-  if (wrongLabel !== undefined) return apiError("POLICY_INVALID", `labels of ${name}: ${wrongLabel}`, { object: name });
+  const name = shownNameOf(entry);
   const problem = schemaProblemOf(entry) ?? sizeProblemOf(entry);
   return problem === undefined ? undefined : apiError("RECORD_ENTRY_REFUSED", `${name} ${problem}`, { object: name });
 }
 
 /**
- * Explains an invalid namespace or label. The schema refuses the same values, but its message does not describe their
- * syntax.
+ * Explains an invalid namespace or label. Unlike the schema, it describes their syntax, and refuses `hiddenValue`,
+ * which no user may set.
  */
 function labelProblemOf({ namespace, labels }: Labelled): string | undefined {
   if (!isNamespace(namespace))

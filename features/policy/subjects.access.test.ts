@@ -1,7 +1,7 @@
 /** Tests which endpoints a selector matches, and which facts of the directory make an endpoint a subject or a peer. */
 import { expect, test } from "vitest";
 import type { LabelExpression, Labels, PodObject } from "../../api/policy-types.ts";
-import { hiddenValue } from "../../base/labels.ts";
+import { hiddenValue, isLabelValue } from "../../base/labels.ts";
 import { testVariants } from "../../base/testing/variants.ts";
 import { recordTag } from "../../host/containers/attachment.ts";
 import type { DirectoryEntry } from "../containers/directory.ts";
@@ -103,6 +103,11 @@ testVariants("a Deny rule matches a hidden value", matches, { ...hidden, isDenie
   ["operator", "DoesNotExist", false],
   ["labels", { app: "db" }, false],
 ]);
+
+test("no label that a user can set passes for a hidden value", () => {
+  expect(matches({ ...matching, operator: "NotIn", labels: { app: "weave.hidden" } })).toBe(true);
+  expect(isLabelValue(hiddenValue)).toBe(false);
+});
 
 test("a Deny rule with an owner label has a peer of its own only if it tests another label too", () => {
   for (const key of ["weave.host", "weave.cluster"]) {

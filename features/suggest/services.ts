@@ -5,7 +5,7 @@
 import type { FlowEndView } from "../../api/mesh-map.ts";
 import type { LabelSelector, Labels } from "../../api/policy-types.ts";
 import { hashOf } from "../../base/bytes.ts";
-import { hiddenValue, isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
+import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
 import { compare } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { composeProject, composeService, weavePrefix } from "../../host/runtimes/container-labels.ts";
@@ -54,7 +54,7 @@ export function identityOf({ labels = {} }: Pick<FlowEndView, "labels">): Labels
       : !key.startsWith(weavePrefix) && !volatileKey.test(key);
   // Skip invalid labels. They come from another host, and a single one would make the whole suggested file invalid.
   const entries = Object.entries(labels).filter(
-    ([key, value]) => identifies(key) && value !== hiddenValue && isLabelKey(key) && isLabelValue(value),
+    ([key, value]) => identifies(key) && isLabelKey(key) && isLabelValue(value),
   );
   return Object.fromEntries(entries.toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
