@@ -1,6 +1,6 @@
 /** The Kubernetes agent has no timer, and learns of a failure from kubelet's probe. */
 import { once } from "node:events";
-import { type AddressInfo, createServer } from "node:net";
+import { type AddressInfo, connect, createServer } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { WeaveClient } from "../api/client.ts";
 import { type Probes, serveProbes } from "./probes.ts";
@@ -13,12 +13,16 @@ async function listening() {
 }
 
 /** Returns the function that asks for a path, and gives the status. */
-async function serve(probes: Probes): Promise<(path: string) => Promise<number>> {
+async function serve(
+  probes: Probes,
+  beforeProbes = async (_port: number) => {},
+): Promise<(path: string) => Promise<number>> {
   const { server, port } = await listening();
   await once(server.close(), "close");
   const ending = new AbortController();
   onTestFinished(() => ending.abort());
   await serveProbes(port, probes, ending.signal);
+  await beforeProbes(port);
   return async (path) => (await fetch(`http://127.0.0.1:${port}${path}`)).status;
 }
 
@@ -50,4 +54,26 @@ test("a port that is taken is an error with a remedy", async () => {
   onTestFinished(() => void server.close());
   const serving = serveProbes(port, { ready: async () => "", live: async () => {} }, new AbortController().signal);
   await expect(serving).rejects.toThrow("Stop the program that ss -ltnp names");
+});
+
+test("a local user's idle connections do not fail a probe, and the oldest are closed", async () => {
+  let closed = 0;
+  const ask = await serve({ ready: async () => "", live: async () => {} }, async (port) => {
+    for (let count = 0; count < 600; count++)
+      await once(
+        connect(port, "127.0.0.1").on("close", () => closed++),
+        "connect",
+      );
+  });
+  expect(await ask("/live")).toBe(200);
+  expect(closed).toBeGreaterThan(0);
+});
+
+test("pipelined requests cost the router one check", async () => {
+  const live = vi.fn(async () => {});
+  await serve({ ready: async () => "", live }, async (port) => {
+    const requests = "GET /live HTTP/1.1\r\nHost: localhost\r\n\r\n".repeat(100);
+    await once(connect(port, "127.0.0.1").end(requests).resume(), "close");
+  });
+  expect(live).toHaveBeenCalledTimes(1);
 });

@@ -1,12 +1,16 @@
 /**
  * Answers kubelet's probes at 127.0.0.1. The agent does not use the metrics port for them, because its pod shares the
  * machine's ports: a host's own router would answer there even while the agent does not work.
+ *
+ * Every local user and every pod with `hostNetwork` can connect too. They must not be able to fail a probe, because
+ * kubelet would then kill the router.
  */
-import { closeNow, listenAt } from "../api/server/loopback.ts";
-import { kubeError } from "./error.ts";
 
-// Not `import`, which would eagerly load all the module's dependencies (decision 0007).
-const { createServer } = process.getBuiltinModule("node:http");
+import { createServer, type Socket } from "node:net";
+import { listenAt } from "../api/server/loopback.ts";
+import { ignoreError } from "../base/ignored-errors.ts";
+import { coalesced } from "../host/serialize.ts";
+import { kubeError } from "./error.ts";
 
 export interface Probes {
   /** Answers `GET /ready`. Resolves to the reason why packets do not pass, or to "" if they do. */
@@ -15,30 +19,52 @@ export interface Probes {
   live(): Promise<unknown>;
 }
 
-const connectionsMax = 16;
+/** A further connection replaces the oldest one. The limit leaves kubelet time for its request during a flood. */
+const connectionsMax = 512;
 const requestMs = 5_000;
 
 /** Serves until `signal` aborts. @throws KUBE_CONFIG_INVALID if the port is taken */
 export async function serveProbes(port: number, probes: Probes, signal: AbortSignal): Promise<void> {
   const checks = new Map([
-    ["/ready", () => probes.ready()],
-    ["/live", () => probes.live().then(() => "")],
+    ["/ready", coalesced(() => probes.ready())],
+    ["/live", coalesced(() => probes.live().then(() => ""))],
   ]);
-  const limits = { requestTimeout: requestMs, headersTimeout: requestMs, connectionsCheckingInterval: 1_000 };
-  const server = createServer(limits, (request, response) => {
-    const check = checks.get(request.url ?? "");
-    if (check === undefined) return void response.writeHead(404).end("not found. Use /ready or /live\n");
-    // Any local user can send this request, so the response gives no reason. The Node's condition and
-    // `weave status --ready` show the reason.
-    void check().then(
-      (problem) => response.writeHead(problem === "" ? 200 : 503).end(),
-      () => response.writeHead(503).end(),
-    );
+  const open = new Set<Socket>();
+  const server = createServer({ allowHalfOpen: true }, (socket) => {
+    const [oldest] = open;
+    if (oldest !== undefined && open.size >= connectionsMax) open.delete(oldest.destroy());
+    open.add(socket);
+    socket.once("close", () => open.delete(socket));
+    answer(socket, checks);
   });
-  server.maxConnections = connectionsMax;
   await listenAt(server, { host: "127.0.0.1", port }).catch((cause: Error) => {
     const text = `cannot answer kubelet's probes at 127.0.0.1:${port}: ${cause.message}. Stop the program that ss -ltnp names`;
     throw kubeError("KUBE_CONFIG_INVALID", text, {}, cause);
   });
-  signal.addEventListener("abort", () => closeNow(server));
+  signal.addEventListener("abort", () => {
+    server.close();
+    for (const socket of open) socket.destroy();
+  });
+}
+
+/**
+ * Answers one request by its first line, which clients send in one segment. Node's HTTP server would parse all the
+ * requests that a client pipelines, and hundreds of such clients would stall the router for seconds.
+ */
+function answer(socket: Socket, checks: ReadonlyMap<string, () => Promise<string>>): void {
+  const close = () => void socket.destroy();
+  const respond = (status: string, body = "") =>
+    void socket.end(`HTTP/1.1 ${status}\r\nconnection: close\r\ncontent-length: ${body.length}\r\n\r\n${body}`, close);
+  socket.on("error", () => ignoreError("probe-client-left"));
+  socket.setTimeout(requestMs, close);
+  socket.once("data", (request: Buffer) => {
+    socket.pause().setTimeout(0);
+    const [, path = ""] = request.toString("latin1").split(" ", 2);
+    const check = checks.get(path);
+    if (check === undefined) return respond("404 Not Found", "not found. Use /ready or /live\n");
+    // Any local user can send this request, so the response gives no reason. The Node's condition and
+    // `weave status --ready` show the reason.
+    const fail = () => respond("503 Service Unavailable");
+    void check().then((problem) => (problem === "" ? respond("200 OK") : fail()), fail);
+  });
 }

@@ -283,7 +283,7 @@ export const modules: Readonly<Record<string, Module>> = {
       "network-condition.ts": [],
       "pods.ts": [],
       "policies.ts": [],
-      "probes.ts": ["node:http"],
+      "probes.ts": ["node:net"],
       "readiness.ts": [],
       "repeat.ts": [],
       "service-account.ts": ["node:fs", "node:path"],

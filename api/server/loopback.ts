@@ -1,7 +1,8 @@
 /** Shared code of the servers that listen on TCP loopback, where every local user and web page can send requests. */
 
 import { once } from "node:events";
-import type { Server } from "node:http";
+import type { RequestListener, Server } from "node:http";
+import type { Server as TcpServer } from "node:net";
 import type { Endpoint } from "../../base/address.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { isIp } from "../../base/ip.ts";
@@ -15,8 +16,20 @@ export function isAskedByAddress(host: string | undefined): boolean {
   return name === "" || name === "localhost" || isIp(name.replace(/^\[|\]$/g, ""));
 }
 
+/**
+ * Closes a connection that sends a request before it has the previous response. No browser or monitor does that, and
+ * Node would start the work for thousands of such requests at once.
+ */
+export function withoutPipelining(listener: RequestListener): RequestListener {
+  return (request, response) => {
+    // A response gets its socket only after the earlier responses have been sent.
+    if (response.socket === null) request.socket.destroy();
+    else listener(request, response);
+  };
+}
+
 /** Makes the server listen on a TCP endpoint. @throws the system's error if it cannot listen */
-export async function listenAt(server: Server, { host, port }: Endpoint): Promise<void> {
+export async function listenAt(server: TcpServer, { host, port }: Endpoint): Promise<void> {
   await once(server.listen({ host, port, exclusive: true }), "listening");
   // A failed accept (no memory, too many files) must not end the router. The client retries.
   server.on("error", () => ignoreError("loopback-accept-failed"));

@@ -15,7 +15,7 @@ import { apiError } from "../../api/error.ts";
 import type { MapLinkView } from "../../api/mesh-map.ts";
 import type { Handlers } from "../../api/routes.ts";
 import { answererOf } from "../../api/server/http.ts";
-import { closeNow, isAskedByAddress, listenAt } from "../../api/server/loopback.ts";
+import { closeNow, isAskedByAddress, listenAt, withoutPipelining } from "../../api/server/loopback.ts";
 import { fallBackTo, ignoreError } from "../../base/ignored-errors.ts";
 import { installation } from "../../host/program.ts";
 import { oneAtATime } from "../../host/serialize.ts";
@@ -138,9 +138,9 @@ export class MapServer {
     const server = createServer(
       // How often Node checks the time limits.
       { requestTimeout: requestMs, headersTimeout: requestMs, connectionsCheckingInterval: 1_000 },
-      (request, response) => {
+      withoutPipelining((request, response) => {
         answer(request, response, answers).catch(this.#onFault);
-      },
+      }),
     );
     server.maxConnections = connectionsMax;
     const listen = (at: number) => listenAt(server, { host: "127.0.0.1", port: at });

@@ -8,7 +8,7 @@
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
-import { closeNow, isAskedByAddress, listenAt } from "../../api/server/loopback.ts";
+import { closeNow, isAskedByAddress, listenAt, withoutPipelining } from "../../api/server/loopback.ts";
 import type { ReadyView } from "../../api/status.ts";
 import { type Endpoint, formatEndpoint } from "../../base/address.ts";
 import { isLoopback } from "../../base/ip.ts";
@@ -54,11 +54,14 @@ export async function serveMetrics(at: Endpoint | undefined, sources: MetricsSou
       });
     return scrape;
   };
-  server.on("request", (request: IncomingMessage, response: ServerResponse) => {
-    answer(request, response, { ...sources, scraped, isOwnOnly }).catch((error: unknown) => {
-      if (!response.headersSent) send(response, 500, "text/plain", `${(error as Error).message}\n`);
-    });
-  });
+  server.on(
+    "request",
+    withoutPipelining((request, response) => {
+      answer(request, response, { ...sources, scraped, isOwnOnly }).catch((error: unknown) => {
+        if (!response.headersSent) send(response, 500, "text/plain", `${(error as Error).message}\n`);
+      });
+    }),
+  );
   try {
     await listenAt(server, at);
     return { warning: undefined, close: () => closeNow(server) };
