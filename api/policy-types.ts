@@ -36,6 +36,10 @@ export interface PodObject {
 }
 
 export const routeLengthMax = 1_024;
+/** The router refuses a pod with more named ports, and the pod does not start. */
+export const namedPortsMax = 1_000;
+/** The size limit for the labels and ports that a node publishes for one pod, so that no pod fills the node's record. */
+export const publishedPodBytesMax = 4_096;
 
 /** A network of Docker or podman itself to which a container is also attached. Policies do not cover it. */
 export interface OwnNetwork {

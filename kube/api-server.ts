@@ -29,7 +29,7 @@ const answerCharactersMax = 64 * 1024 * 1024;
 /** The idle time before TCP keepalive starts. A dead connection then ends after ten probes, one second apart. */
 const keepAliveMs = 15_000;
 
-/** @throws KUBE_UNREACHABLE, KUBE_ANSWER_INVALID, KUBE_CONFLICT, KUBE_VERSION_GONE, KUBE_REFUSED */
+/** @throws KUBE_UNREACHABLE, KUBE_ANSWER_INVALID, KUBE_ANSWER_TOO_LONG, KUBE_CONFLICT, KUBE_VERSION_GONE, KUBE_REFUSED */
 export class ApiServer {
   readonly #access: Access;
   readonly #callMs: number;
@@ -45,17 +45,19 @@ export class ApiServer {
    * Sends one request and returns the parsed response. A `PATCH` of a Node or a workload is a strategic merge patch,
    * which merges conditions by type and containers by name. Any other is a JSON merge patch: `null` removes a key.
    */
-  async call<T>(method: Method, path: string, body?: object): Promise<T> {
+  async call<T>(method: Method, path: string, body?: object, charactersMax = answerCharactersMax): Promise<T> {
     const signal = AbortSignal.timeout(this.#callMs);
-    const tooLong = () => kubeError("KUBE_ANSWER_INVALID", "the answer is too long", { path });
-    return parsed<T>(await wholeText(this.#read({ method, path, body, signal }), answerCharactersMax, tooLong), path);
+    const tooLong = () => kubeError("KUBE_ANSWER_TOO_LONG", "the answer is too long", { path });
+    return parsed<T>(await wholeText(this.#read({ method, path, body, signal }), charactersMax, tooLong), path);
   }
 
   /** Yields each line of the answer, parsed, until the server ends it or `signal` aborts. */
   async *stream<T>(path: string, signal: AbortSignal): AsyncGenerator<T> {
     let rest = "";
     for await (const chunk of this.#read({ method: "GET", path, body: undefined, signal })) {
-      const lines = (rest + chunk).split("\n");
+      // Search only the new chunk, so that a line of megabytes is read in linear time.
+      const lines = chunk.split("\n");
+      lines[0] = rest + lines[0];
       rest = lines.pop() as string;
       if (rest.length > answerCharactersMax) throw kubeError("KUBE_ANSWER_INVALID", "a line is too long", { path });
       for (const line of lines) if (line !== "") yield parsed<T>(line, path);

@@ -14,6 +14,7 @@ import { Mirror } from "./mirror.ts";
 import { withNodes } from "./node-blocks.ts";
 import type { Nodes } from "./nodes.ts";
 import { keepNode } from "./policy-objects.ts";
+import { type SplitLabels, testedKeysIn, withTestedLabels } from "./surplus-labels.ts";
 
 type Kind = keyof PolicyObjects;
 
@@ -21,8 +22,8 @@ const byKind = <Value>(of: (kind: Kind) => Value) =>
   Object.fromEntries(objectKinds.map((kind) => [kind, of(kind)])) as Record<Kind, Value>;
 
 export class ClusterState {
-  readonly namespaces = new Mirror<NamespaceObject>();
-  readonly pods = new Mirror<PodObject>();
+  readonly namespaces = new Mirror<NamespaceObject & SplitLabels>();
+  readonly pods = new Mirror<PodObject & SplitLabels>();
   readonly policies = new Mirror<PolicyObject>();
   readonly clusterPolicies = new Mirror<ClusterPolicyObject>();
   readonly #nodes: Nodes;
@@ -37,6 +38,8 @@ export class ClusterState {
   readonly #newPolicies = new Set<string>();
   /** Whether a Node has changed on the API server since the last `takeChanges`. */
   #areNodesNew = false;
+  /** The label keys that the policies tested at the last `takeChanges`. */
+  #testedKeys: ReadonlySet<string> = new Set();
 
   /** `noted` is called at every change. */
   constructor(nodes: Nodes, noted: () => void) {
@@ -73,7 +76,7 @@ export class ClusterState {
   /** Returns all objects and clears the pending changes. */
   takeAll(): PolicyObjects {
     this.takeChanges();
-    return byKind((kind) => this.#sent[kind].all()) as PolicyObjects;
+    return this.#withoutSurplus(byKind((kind) => this.#sent[kind].all()) as PolicyObjects);
   }
 
   /** Returns and clears the pending changes. An object that was added and deleted in between is listed as removed. */
@@ -85,10 +88,29 @@ export class ClusterState {
       const policy = this.policies.get(name);
       this.#sent.policies.set({ name, object: policy && withNodes(policy, nodes) });
     }
+    if (this.#newPolicies.size + this.#news.clusterPolicies.size > 0) this.#readTestedKeys();
     const set = byKind((kind) => [...this.#news[kind]].flatMap((name): unknown => this.#sent[kind].get(name) ?? []));
     const removed = byKind((kind) => [...this.#news[kind]].filter((name) => !this.#sent[kind].get(name)));
     for (const news of [this.#newPolicies, ...Object.values(this.#news)]) news.clear();
     this.#areNodesNew = false;
-    return { set: set as PolicyObjects, removed };
+    return { set: this.#withoutSurplus(set as PolicyObjects), removed };
+  }
+
+  /** If a policy tests a new key, the objects with surplus labels are sent again, in the same request as the policy. */
+  #readTestedKeys(): void {
+    const before = this.#testedKeys;
+    this.#testedKeys = new Set(testedKeysIn([this.policies.all(), this.clusterPolicies.all()]));
+    if (this.#testedKeys.isSubsetOf(before)) return;
+    for (const kind of ["namespaces", "pods"] as const)
+      for (const object of this[kind].all())
+        if (object.surplusLabels !== undefined) this.#news[kind].add(policyIdOf(object));
+  }
+
+  #withoutSurplus(objects: PolicyObjects): PolicyObjects {
+    return {
+      ...objects,
+      namespaces: objects.namespaces.map((namespace) => withTestedLabels(namespace, this.#testedKeys)),
+      pods: objects.pods.map((pod) => withTestedLabels(pod, this.#testedKeys)),
+    };
   }
 }

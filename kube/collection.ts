@@ -52,7 +52,9 @@ export interface Surroundings extends Pacing {
 }
 
 /** Objects per page of a list. A pod has about 10 KB, so a page takes some megabytes while it is parsed. */
-const pageSize = 100;
+const pageSizeMax = 100;
+/** A larger page is requested again with fewer objects, because the owner of a pod can inflate it to megabytes. */
+const pageCharactersMax = 4 * 1024 * 1024;
 const backoffMsFirst: Millis = 500;
 const backoffMsMax: Millis = 30_000;
 /** Each watch asks for a random timeout of one to two times this value, so that agents do not reconnect together. */
@@ -75,11 +77,18 @@ export async function listAll<T extends KubeObject, Kept>(
   collection: Collection<T, Kept>,
 ): Promise<KubeList<Kept>> {
   const items: Kept[] = [];
+  let pageSize = pageSizeMax;
   for (let next: string | undefined; ; ) {
-    const page = await server.call<KubeList<T>>(
-      "GET",
-      pathOf(collection, { limit: `${pageSize}`, ...(next !== undefined && { continue: next }) }),
-    );
+    const path = pathOf(collection, { limit: `${pageSize}`, ...(next !== undefined && { continue: next }) });
+    let page: KubeList<T>;
+    try {
+      page = await server.call("GET", path, undefined, pageSize > 1 ? pageCharactersMax : undefined);
+    } catch (error) {
+      if (pageSize === 1 || !(error instanceof WeaveError) || error.code !== "KUBE_ANSWER_TOO_LONG") throw error;
+      pageSize = Math.ceil(pageSize / 10);
+      continue;
+    }
+    pageSize = Math.min(2 * pageSize, pageSizeMax);
     pushAll(
       items,
       page.items.map((object) => naming(object, () => collection.keep(object))),

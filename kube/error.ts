@@ -6,6 +6,8 @@ export const kubeErrors = {
   KUBE_UNREACHABLE: "failed",
   /** The answer is not JSON of the requested kind. Facts: path. */
   KUBE_ANSWER_INVALID: "failed",
+  /** The answer exceeds the size limit of the call. Facts: path. */
+  KUBE_ANSWER_TOO_LONG: "failed",
   /** Another client changed the object first (409). Facts: path. */
   KUBE_CONFLICT: "failed",
   /** The requested version is too old for a watch (410). Facts: path. */

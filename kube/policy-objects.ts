@@ -7,6 +7,7 @@ import {
   type NamedPort,
   type NamespaceObject,
   type NodeObject,
+  namedPortsMax,
   type PodObject,
   type PolicyObject,
   routeLengthMax,
@@ -15,13 +16,14 @@ import { isWeaveLabel } from "../host/runtimes/container-labels.ts";
 import type { Named } from "./mirror.ts";
 import type { NodeFacts } from "./nodes.ts";
 import type { ClusterNetworkPolicy, KubeObject, NetworkPolicy, Pod } from "./objects.ts";
+import { type SplitLabels, splitLabels } from "./surplus-labels.ts";
 
-export function keepNamespace({ metadata: { name, labels = {} } }: KubeObject): Named<NamespaceObject> {
-  return { name, object: { name, labels } };
+export function keepNamespace({ metadata: { name, labels } }: KubeObject): Named<NamespaceObject & SplitLabels> {
+  return { name, object: { name, ...splitLabels(labels) } };
 }
 
-export function keepPod({ metadata, spec, status = {} }: Pod): Named<PodObject> {
-  const { namespace, name, uid, labels = {} } = metadata;
+export function keepPod({ metadata, spec, status = {} }: Pod): Named<PodObject & SplitLabels> {
+  const { namespace, name, uid, labels } = metadata;
   const { phase, podIP, podIPs = podIP === undefined ? [] : [{ ip: podIP }] } = status;
   const isPod = spec.hostNetwork !== true && phase !== "Succeeded" && phase !== "Failed";
   const addresses = podIPs.map(({ ip }) => ip);
@@ -30,7 +32,8 @@ export function keepPod({ metadata, spec, status = {} }: Pod): Named<PodObject> 
     (key) => isWeaveLabel(key) && key !== "weave.route",
   );
   const annotations = { ...(route && { route }), ...(strayAnnotation && { strayAnnotation }) };
-  const object = { namespace, name, uid, labels, addresses, ports: namedPorts(spec), ...annotations };
+  const ports = namedPorts(spec).slice(0, namedPortsMax + 1);
+  const object = { namespace, name, uid, ...splitLabels(labels), addresses, ports, ...annotations };
   return { name: `${namespace}/${name}`, object: isPod ? object : undefined };
 }
 

@@ -40,6 +40,7 @@ export const truncations: Readonly<Record<string, readonly string[]>> = {
     "features/publish/return-route-rules.ts 6",
     "features/subnet-routes/offers.ts serviceRangesMax",
     "ipam-crdt/assigned-addresses.ts floatingMax",
+    "kube/policy-objects.ts namedPortsMax",
     "kube/policy-objects.ts routeLengthMax",
     "mesh/connections/stored-targets.ts targetsMax",
     "mesh/known-mesh.ts peersMax",

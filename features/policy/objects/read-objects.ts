@@ -4,7 +4,13 @@
  * parsed later by `read.ts` and `read-cluster-policy.ts`.
  */
 import * as v from "valibot";
-import type { Labels, NamespaceObject, PolicyObjects, RefusedObject } from "../../../api/policy-types.ts";
+import {
+  type Labels,
+  type NamespaceObject,
+  namedPortsMax,
+  type PolicyObjects,
+  type RefusedObject,
+} from "../../../api/policy-types.ts";
 import { parseIp } from "../../../base/ip.ts";
 import { readOr } from "../../../base/json/read.ts";
 import { oneOf, onlyFieldsOf, optionalListOf, parsed, textThat } from "../../../base/json/schema.ts";
@@ -34,7 +40,7 @@ const Pod = onlyFieldsOf({
   uid: Text,
   addresses: Addresses,
   // biome-ignore lint/plugin: The list is a constant.
-  ports: optionalListOf(onlyFieldsOf({ name: Text, protocol: oneOf(...protocols), port: PortNumber }), 1_000),
+  ports: optionalListOf(onlyFieldsOf({ name: Text, protocol: oneOf(...protocols), port: PortNumber }), namedPortsMax),
   // The annotations are validated only when the pod starts. If an invalid value made the router refuse the whole object,
   // the pod's author could keep later changes of its labels from taking effect.
   route: v.fallback(v.optional(v.string()), undefined),

@@ -291,6 +291,19 @@ test("a roll-out of 1,000 pods costs some dozen requests", async () => {
   expect(router.requests.length).toBeLessThan(40);
 });
 
+test("pods that together exceed the size of an answer do not keep policies from the router", async () => {
+  // JSON takes six characters for some bytes, so a pod can be several times as large as etcd's limit.
+  const spec = { hostNetwork: true, containers: [{ args: ["x".repeat(7_000_000)] }] };
+  for (let at = 0; at < 10; at++)
+    server.store.create("/api/v1/namespaces/bank/pods", { metadata: { namespace: "bank", name: `large-${at}` }, spec });
+  putPod("shop", "web");
+  putPolicy("shop", "deny");
+  startAgent();
+  await expect.poll(() => router.requests.length + said.length, { timeout: 100_000 }).toBeGreaterThan(0);
+  expect(said).toEqual([]);
+  await untilSame();
+});
+
 /** One random change to the cluster. */
 function changeCluster(pick: Pick): void {
   const namespace = pick(["shop", "bank"]);
