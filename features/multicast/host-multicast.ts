@@ -8,7 +8,6 @@ import type { MulticastView } from "../../api/multicast.ts";
 import type { Controller } from "../../base/controller.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { Variable } from "../../base/input.ts";
-import { Pacing } from "../../base/pacing.ts";
 import type { FromProcess, NetworkGroups, PeerCounters } from "../../datapath/process-messages.ts";
 import { networkOfBridge } from "../../host/devices/network-devices.ts";
 import { grantsNetwork } from "../../mesh/members/terms.ts";
@@ -19,13 +18,9 @@ import type { EndpointsView, Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { memberships } from "./memberships.ts";
 import type { MulticastPlatform } from "./platform.ts";
+import { SharePacing } from "./share-pacing.ts";
 import { type GroupRate, multicastView } from "./view.ts";
 
-/**
- * Limits how often this host shares its groups. Even if it shares a list of the largest size every second, it uses less
- * than half of the rate that other hosts accept (gossip/budgets.ts).
- */
-const sharePacing = { leastMs: 50, mostMs: 1_000, mostPerPeerMs: 10 };
 /**
  * Traffic rates older than this count as zero. The datapath process reports them every 1 to 1.5 s, and not at all
  * without traffic.
@@ -43,7 +38,7 @@ export class HostMulticast implements Feature {
   readonly handlers = { "GET /v1/multicast": () => this.#view() };
   readonly #deps: MulticastDeps;
   readonly #shared: ReturnType<typeof memberships.on>;
-  readonly #pacing = new Pacing(sharePacing);
+  readonly #pacing = new SharePacing();
   #isOn = false;
   /**
    * The groups that have listeners on this host, or "all" if it needs every group. Until the datapath process has
@@ -129,7 +124,7 @@ export class HostMulticast implements Feature {
     // Read the groups again, because they may have changed during the pause.
     const change = this.#unshared();
     if (change === undefined) return;
-    this.#pacing.took(clock.now(), peers()?.size);
+    this.#pacing.took(clock.now(), change.groups, peers()?.size);
     try {
       await this.#shared.set({ host: self }, change.groups);
     } catch (error) {

@@ -8,7 +8,7 @@ import type { PolicyRefusalsView } from "../../api/policy.ts";
 import type { PolicyChanges } from "../../api/policy-types.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { Revision } from "../../base/input.ts";
-import type { Millis } from "../../base/time.ts";
+import { type Millis, never } from "../../base/time.ts";
 import type { TableSpec } from "../../host/kernel/state.ts";
 import type { DirectoryChange } from "../containers/directory.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
@@ -22,7 +22,7 @@ import { Objects, type PodTag } from "./objects/objects.ts";
 import type { ObjectsRead } from "./objects/read-objects.ts";
 import { OtherDomains } from "./other-domains.ts";
 import { addressesByTag, isAmong, judgedAddresses } from "./pod-interface.ts";
-import { publishPodLabels } from "./pod-labels.ts";
+import { PodLabels } from "./pod-labels.ts";
 import { type PolicyDomain, policyDomainOf } from "./policy-domain.ts";
 
 /** How long a pod's CNI ADD waits for the pod's labels. After that the ADD fails, and kubelet tries again. */
@@ -45,6 +45,8 @@ export class ClusterDomain implements PolicyDomain {
   readonly #others: OtherDomains;
   /** The checks of the pods that wait for their objects. */
   readonly #waiting = new Set<() => void>();
+  readonly #podLabels: PodLabels;
+  #cancelLabelRetry = () => {};
   #labelWarnings: readonly string[] = [];
 
   /**
@@ -54,6 +56,7 @@ export class ClusterDomain implements PolicyDomain {
   constructor(deps: PolicyDeps, isDedicated: boolean, mesh: Objects) {
     this.#deps = deps;
     this.#isDedicated = isDedicated;
+    this.#podLabels = new PodLabels(deps.record);
     const isOwnNode = (host: PeerKey) => deps.hasNodeRole(host) && deps.clusterOf(host) === deps.clusterOf(deps.self);
     const hosts = new MemberAddresses(deps, isOwnNode);
     this.objects = new Objects(this.source, () => hosts.all());
@@ -144,7 +147,12 @@ export class ClusterDomain implements PolicyDomain {
     const isWanted = objects.cluster !== undefined && this.#others.hasMet;
     const podOf = (tag: PodTag | undefined) => (isWanted && tag !== undefined ? objects.podHere(tag) : undefined);
     const pods = new Map(tagged.map(({ row, tag }) => [row.hostInterface, podOf(tag)]));
-    this.#labelWarnings = publishPodLabels(this.#deps.record, pods, objects);
+    const { clock } = this.#deps;
+    const now = clock.now();
+    const { warnings, retryAt } = this.#podLabels.publish(now, pods, objects);
+    this.#labelWarnings = warnings;
+    this.#cancelLabelRetry();
+    if (retryAt !== never) this.#cancelLabelRetry = clock.after(retryAt - now, () => this.revision.advance());
   }
 
   guarded({ closed }: Compiled): Guarded {
