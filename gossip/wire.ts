@@ -20,8 +20,10 @@ import {
   bytesUpTo,
   caseOf,
   encodeAs,
+  limitedReader,
   listOf,
   numberIn,
+  plainFieldsMax,
   readCase,
   unlessDefault,
 } from "../base/wire-fields.ts";
@@ -34,6 +36,8 @@ export const hopLimitMax = 255;
 export const roundMax = 255;
 export const nonceBytes = 8;
 const signatureBytes = 64;
+/** Each channel of a summary is a field that holds two more. */
+const envelopeFieldsMax = 3 * channelsMax + plainFieldsMax;
 
 export interface Broadcast {
   /** The peer that the broadcast claims to come from. The claim is not authenticated. */
@@ -108,7 +112,7 @@ export function encodeExchange(exchange: Exchange): Uint8Array {
 /** Decodes a neighbour's message. Its payload is a view of `bytes`, which must not change. Copy what you keep. */
 export function decodeFrame(bytes: Uint8Array): Result<Frame> {
   if (bytes.length > gossipFrameBytesMax) return failed("frame-length");
-  const decoded = decodeSafely(bytes, (input) => gossip.Envelope.decode(input));
+  const decoded = decodeSafely(bytes, (input) => gossip.Envelope.decode(limitedReader(input, envelopeFieldsMax)));
   if (!decoded.ok) return decoded;
   const envelope = decoded.value;
   if (envelope.broadcast.length > 0) return decodeBroadcastFrame(envelope);
@@ -119,7 +123,7 @@ export function decodeFrame(bytes: Uint8Array): Result<Frame> {
 function decodeBroadcastFrame(envelope: gossip.Envelope): Result<Frame> {
   const { hopLimit, root } = envelope;
   const original = envelope.broadcast;
-  const decoded = decodeSafely(original, (input) => gossip.Broadcast.decode(input));
+  const decoded = decodeSafely(original, (input) => gossip.Broadcast.decode(limitedReader(input)));
   if (!decoded.ok) return decoded;
   const { source, nonce, channel, payload } = decoded.value;
   if (hopLimit > hopLimitMax) return failed("hop-limit");
@@ -136,7 +140,7 @@ function decodeBroadcastFrame(envelope: gossip.Envelope): Result<Frame> {
 function decodeUnicastFrame(envelope: gossip.Envelope): Result<Frame> {
   const { hopLimit, signature } = envelope;
   const original = envelope.unicast;
-  const decoded = decodeSafely(original, (input) => gossip.Unicast.decode(input));
+  const decoded = decodeSafely(original, (input) => gossip.Unicast.decode(limitedReader(input)));
   if (!decoded.ok) return decoded;
   const { source, destination, nonce, channel, payload } = decoded.value;
   if (hopLimit > hopLimitMax) return failed("hop-limit");

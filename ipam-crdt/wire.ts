@@ -18,6 +18,7 @@ import {
   decodeAs,
   encodeAs,
   numberIn,
+  plainFieldsMax,
   printableUpTo,
   readCase,
   unlessDefault,
@@ -75,7 +76,9 @@ export function encodeRingDelta(delta: RingDelta): Uint8Array {
 }
 
 export function decodeRingDelta(bytes: Uint8Array): Result<RingDelta> {
-  return bytes.length > payloadBytesMax ? failed("delta-size") : decodeAs(ipam.RingDelta, RingDelta, bytes, "delta");
+  return bytes.length > payloadBytesMax
+    ? failed("delta-size")
+    : decodeAs(ipam.RingDelta, RingDelta, bytes, "delta", plainFieldsMax);
 }
 
 export function encodeMessage(meshId: Uint8Array | undefined, message: KnownMessage): Uint8Array {

@@ -15,6 +15,7 @@ import { failed, ok, type Result } from "../base/error.ts";
 import { mesh } from "../base/generated/mesh.js";
 import { type HostId, keyBytes, type PeerKey, shortIdOf } from "../base/host-id.ts";
 import { partitionPoint } from "../base/lists.ts";
+import { limitedReader } from "../base/wire-fields.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import { hostIdOf } from "../crypto/identity.ts";
 import { type DecodeCache, noDecodeCache } from "../gossip/decode-cache.ts";
@@ -197,7 +198,7 @@ function decodeUnresolved(
 ): Result<{ readonly record: PeerRecord; readonly linkIds: readonly LinkId[] }> {
   const signed = bytes.length > recordBytesMax ? undefined : openRecord(crypto, bytes);
   if (signed === undefined) return failed("record-length");
-  const decoded = decodeSafely(signed.content, (content) => mesh.PeerRecord.decode(content));
+  const decoded = decodeSafely(signed.content, (content) => mesh.PeerRecord.decode(limitedReader(content)));
   if (!decoded.ok) return decoded;
   const { epoch: incarnation, version } = signed;
   const { port, withdrawn, isStub } = decoded.value;

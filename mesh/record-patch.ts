@@ -11,7 +11,7 @@
 import { decodeSafely, fromHex, plain, toHex } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import { mesh } from "../base/generated/mesh.js";
-import { encodeAs } from "../base/wire-fields.ts";
+import { encodeAs, limitedReader } from "../base/wire-fields.ts";
 import {
   checkLinks,
   countLinks,
@@ -54,7 +54,7 @@ export function patchOf(record: PeerRecord, base: number, touched: ReadonlySet<L
 }
 
 export function decodePatch(bytes: Uint8Array): Result<RecordPatch> {
-  const decoded = decodeSafely(bytes, (input) => mesh.RecordPatch.decode(input));
+  const decoded = decodeSafely(bytes, (input) => mesh.RecordPatch.decode(limitedReader(input)));
   if (!decoded.ok) return decoded;
   const { peer, incarnation, base, version, signature } = decoded.value;
   if (peer.length !== idLength) return failed("patch-peer");

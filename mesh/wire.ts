@@ -23,8 +23,10 @@ import {
   caseOf,
   decodeAs,
   encodeAs,
+  limitedReader,
   listOf,
   numberIn,
+  plainFieldsMax,
   printableUpTo,
   readCase,
   unlessDefault,
@@ -163,7 +165,7 @@ function bodyOf(control: Control): unknown {
 
 /** Decodes a control message. A gossip payload is a view of `bytes`, which must not change; copy it to keep it. */
 export function decodeControl(bytes: Uint8Array): Result<Control> {
-  const decoded = decodeSafely(bytes, (input) => mesh.Control.decode(input));
+  const decoded = decodeSafely(bytes, (input) => mesh.Control.decode(limitedReader(input)));
   if (!decoded.ok) return decoded;
   const { gossip } = decoded.value;
   if (gossip) return ok({ kind: "gossip", bytes: gossip });
@@ -183,7 +185,13 @@ export function encodeTopologyDelta(delta: TopologyDelta): Uint8Array {
 }
 
 export function decodeTopologyDelta(bytes: Uint8Array): Result<TopologyDelta> {
-  return decodeAs(mesh.TopologyDelta, TopologyDelta, bytes, "delta");
+  return decodeAs(
+    mesh.TopologyDelta,
+    TopologyDelta,
+    bytes,
+    "delta",
+    recordsPerDeltaMax + patchesPerDeltaMax + plainFieldsMax,
+  );
 }
 
 export function encodeTargetList(targets: readonly string[]): Uint8Array {
