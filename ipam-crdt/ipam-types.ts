@@ -65,7 +65,7 @@ export type IpamInput =
   | { readonly kind: "caught-up" }
   | Wake
   /** A delivery on the channel `ring` (broadcast or exchange). */
-  | { readonly kind: "ring"; readonly source: PeerKey; readonly payload: Uint8Array }
+  | { readonly kind: "ring"; readonly source: PeerKey | undefined; readonly payload: Uint8Array }
   /** A delivery on the unicast channel `ipam` (space requests, donations, hand-overs). */
   | { readonly kind: "unicast"; readonly source: PeerKey; readonly payload: Uint8Array }
   /**
@@ -280,7 +280,7 @@ export interface IpamStatus {
   readonly pending: readonly { readonly request: number; readonly kind: IpamRequest["kind"] }[];
   readonly quarantined: {
     readonly count: number;
-    readonly latest: readonly { readonly source: PeerKey; readonly reason: string }[];
+    readonly latest: readonly { readonly source: PeerKey | undefined; readonly reason: string }[];
   };
   /** The number of records since launch that did not fit within the ring's limits. */
   readonly refused: number;

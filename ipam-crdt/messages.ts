@@ -76,11 +76,11 @@ export class Messages {
     for (const key of this.foreignPeers.keys()) if (!present.has(key)) this.foreignPeers.delete(key);
   }
 
-  /** Handles a payload that gossip delivered on the channel `ring`. */
-  ringDelta(now: Millis, source: PeerKey, payload: Uint8Array): void {
+  /** Handles a payload that gossip delivered on the channel `ring`. `source` is set only if it is authenticated. */
+  ringDelta(now: Millis, source: PeerKey | undefined, payload: Uint8Array): void {
     const delta = decodeRingDelta(payload);
     if (!delta.ok) {
-      this.#parts.outbox.event("warn", "delta-malformed", { source, reason: delta.error });
+      this.#parts.outbox.event("warn", "delta-malformed", { source: source ?? "unknown", reason: delta.error });
       return;
     }
     const { meshId, genesis, records } = delta.value;
@@ -115,7 +115,7 @@ export class Messages {
    * Merges records that came with a genesis (the mesh's founding values). Returns false if the genesis is malformed, is
    * not backed by a known admin's signature, or belongs to another mesh.
    */
-  #mergeFrom(now: Millis, source: PeerKey, genesisBytes: Uint8Array, records: Uint8Array): boolean {
+  #mergeFrom(now: Millis, source: PeerKey | undefined, genesisBytes: Uint8Array, records: Uint8Array): boolean {
     const { replica, outbox, storeCheck } = this.#parts;
     if (replica.ring && bytesEqual(genesisBytes, replica.ring.genesis.bytes)) {
       this.#mergeOurs(source, records);
@@ -123,12 +123,13 @@ export class Messages {
     }
     const genesis = decodeGenesis(replica.crypto, genesisBytes);
     if (!genesis.ok) {
-      outbox.event("warn", "genesis-malformed", { source, reason: genesis.error });
+      outbox.event("warn", "genesis-malformed", { source: source ?? "unknown", reason: genesis.error });
       return false;
     }
     if (!replica.ring && !replica.isAuthentic(genesis.value, records)) return false;
     if (!replica.ring && this.#parts.adopt(genesis.value)) storeCheck.begin(now);
     else if (!replica.isSameMesh(genesis.value.meshId)) {
+      if (source === undefined) return false;
       const isNews = !this.foreignPeers.has(source);
       if (isNews && this.foreignPeers.size >= foreignPeersMax) return false;
       this.foreignPeers.set(source, genesis.value.meshId);
@@ -139,8 +140,8 @@ export class Messages {
     return true;
   }
 
-  #mergeOurs(source: PeerKey, records: Uint8Array): void {
-    this.foreignPeers.delete(source);
+  #mergeOurs(source: PeerKey | undefined, records: Uint8Array): void {
+    if (source !== undefined) this.foreignPeers.delete(source);
     this.#parts.replica.merge(source, records);
   }
 

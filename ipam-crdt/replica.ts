@@ -49,7 +49,7 @@ const largeBlocksMax = 8_192;
 export const genesisKey = "ipam/mesh";
 
 export interface RefusedRecord {
-  readonly source: PeerKey;
+  readonly source: PeerKey | undefined;
   readonly reason: string;
 }
 
@@ -140,8 +140,8 @@ export class Replica {
     this.#outbox.persist(genesisKey, genesis.bytes);
   }
 
-  /** Merges the records that `source` sent. */
-  merge(source: PeerKey, payload: Uint8Array): void {
+  /** Merges the records that `source` sent. It is undefined if the sender is not authenticated. */
+  merge(source: PeerKey | undefined, payload: Uint8Array): void {
     if (payload.length > 0) this.#take(source, (ring) => ring.merge(payload));
   }
 
@@ -160,7 +160,7 @@ export class Replica {
     });
   }
 
-  #take(source: PeerKey, merge: (ring: Ring) => RecordChanges<RingContent>): void {
+  #take(source: PeerKey | undefined, merge: (ring: Ring) => RecordChanges<RingContent>): void {
     if (!this.ring) return;
     const before = this.owned();
     const changes = merge(this.ring);
@@ -169,7 +169,7 @@ export class Replica {
     for (const { reason } of changes.refused) {
       if (this.#refused.length >= refusedListMax) this.#refused.shift();
       this.#refused.push({ source, reason });
-      this.#outbox.event("warn", "record-quarantined", { source, reason });
+      this.#outbox.event("warn", "record-quarantined", { source: source ?? "unknown", reason });
     }
     for (const { author, value } of changes.added)
       if (author === this.identity.key && value.kind === "usage") this.#newerUsage = value;

@@ -246,7 +246,7 @@ export class KnownMesh {
     this.#changed = true;
   }
 
-  mergeDelta(now: Millis, source: PeerKey, payload: Uint8Array): void {
+  mergeDelta(now: Millis, source: PeerKey | undefined, payload: Uint8Array): void {
     const delta = decodeTopologyDelta(payload);
     if (!delta.ok) {
       this.#complain("topology-malformed", source, delta.error);
@@ -262,7 +262,7 @@ export class KnownMesh {
     }
   }
 
-  mergeRecord(now: Millis, source: PeerKey, bytes: Uint8Array): void {
+  mergeRecord(now: Millis, source: PeerKey | undefined, bytes: Uint8Array): void {
     // The author may be a new member whose admission has not arrived yet. Gossip then delivers the record again later.
     if (!this.#isMember(authorOf(bytes))) this.#deps.count("record-of-stranger");
     else this.#take(now, source, this.topology.merge(bytes));
@@ -289,7 +289,7 @@ export class KnownMesh {
     return this.#deps.members.mayConnect(peer);
   }
 
-  #take(now: Millis, source: PeerKey, outcome: MergeOutcome): void {
+  #take(now: Millis, source: PeerKey | undefined, outcome: MergeOutcome): void {
     switch (outcome.kind) {
       case "known":
       case "delayed":
@@ -318,10 +318,10 @@ export class KnownMesh {
     for (const peer of completed) this.#graph.set(this.topology.records.get(peer) as PeerRecord);
   }
 
-  #complain(what: string, peer: PeerKey, reason: string): void {
+  #complain(what: string, peer: PeerKey | undefined, reason: string): void {
     this.#deps.count(what);
     if (reason !== "peers-limit") this.rejected.note(peer, reason);
-    this.#deps.emit(event("warn", what, { peer, reason }));
+    this.#deps.emit(event("warn", what, { peer: peer ?? "unknown", reason }));
   }
 
   /** Runs all timers that are due. Returns true if the set of peers or routes may have changed. */

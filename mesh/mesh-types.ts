@@ -105,8 +105,8 @@ export type MeshInput =
    * connection is busy.
    */
   | { readonly kind: "tcp-fallback"; readonly to: PeerKey; readonly datagrams: Uint8Array }
-  /** A payload that gossip received on the channel `topology`. */
-  | { readonly kind: "topology"; readonly source: PeerKey; readonly payload: Uint8Array }
+  /** A payload that gossip received on the channel `topology`. `source` is set only if it is authenticated. */
+  | { readonly kind: "topology"; readonly source: PeerKey | undefined; readonly payload: Uint8Array }
   /** The mesh was founded, which fixed its id (16 bytes) and mode. Both are sent in every handshake from now on. */
   | { readonly kind: "mesh-id"; readonly meshId: Uint8Array; readonly mode?: string }
   /** The membership has changed, so `MeshDeps.members` may give different answers from now on. */

@@ -10,8 +10,8 @@ import { setLatest } from "../base/maps.ts";
 const rowsMax = 64;
 
 export interface RejectedRecord {
-  /** The peer that gossip names as the sender, which is not authenticated for broadcasts. */
-  readonly peer: PeerKey;
+  /** The neighbour that sent the record. Undefined for a broadcast, whose source is not authenticated. */
+  readonly peer: PeerKey | undefined;
   readonly reason: string;
   readonly count: number;
 }
@@ -20,7 +20,7 @@ export class RejectedRecords {
   /** The rows, keyed by sender and reason. The most recent row is last. */
   readonly #rows = new Map<string, RejectedRecord>();
 
-  note(peer: PeerKey, reason: string): void {
+  note(peer: PeerKey | undefined, reason: string): void {
     const key = `${peer} ${reason}`;
     const count = (this.#rows.get(key)?.count ?? 0) + 1;
     setLatest(this.#rows, key, { peer, reason, count }, rowsMax);

@@ -20,6 +20,11 @@ import type { Connection } from "./connection.ts";
 const answerMs = 2_000;
 /** Two connections that come up within this time result from simultaneous dials, so the peer knows about both. */
 const crossingMs = 1_000;
+/**
+ * The most admitted connections of one peer. Duplicates end only when one of them becomes active, so a peer that never
+ * accepts could otherwise take all sockets, and all room for dials.
+ */
+export const connectionsPerPeerMax = 8;
 
 /** Two connections to one peer while we wait for their answers to a ping. */
 interface Probe {
@@ -63,6 +68,10 @@ export class DuplicateConnections {
 
   /** Accepts, closes or probes the newly authenticated `fresh`. `others` are the other connections to the same peer. */
   authenticated(now: Millis, fresh: Connection, others: readonly Connection[]): void {
+    if (others.length >= connectionsPerPeerMax) {
+      fresh.close(now, "rate-limited", "too many connections of the same identity are open");
+      return;
+    }
     const earlierLaunch = others.find((connection) => !sameLaunch(connection, fresh));
     if (earlierLaunch?.state === "active") {
       this.#probe(now, earlierLaunch, fresh);

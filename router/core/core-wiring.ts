@@ -169,8 +169,10 @@ function deliveryOf(
     // receivers check the authors.
     return to && members.isMember(source) ? [{ to, input: { kind: "unicast", source, payload } }] : [];
   }
-  if (channel === channels.mesh) return [{ to: "mesh", input: { kind: "topology", source, payload } }];
-  if (channel === channels.ipam) return [{ to: "ipam", input: { kind: "ring", source, payload } }];
+  // Any member can broadcast in another's name, so the receivers must not hold a broadcast against its source.
+  const sender = mode === "exchange" ? source : undefined;
+  if (channel === channels.mesh) return [{ to: "mesh", input: { kind: "topology", source: sender, payload } }];
+  if (channel === channels.ipam) return [{ to: "ipam", input: { kind: "ring", source: sender, payload } }];
   const to = (["members", "values"] as const).find((owner) => channels[owner] === channel);
   return to ? [{ to, input: { kind: "merge", payload } }] : [];
 }

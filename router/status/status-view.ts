@@ -200,7 +200,7 @@ function quarantineTexts(status: RouterStatus): readonly string[] {
   const named = namesIn(status);
   const text = (count: number, what: string, source: PeerKey | undefined) => {
     const hint =
-      source === undefined ? "weave report" : `weave ipam ${hostArgument(named(source), knownHosts(status).values())}`;
+      source === undefined ? "weave logs" : `weave ipam ${hostArgument(named(source), knownHosts(status).values())}`;
     return `${count} invalid ${what} records were ignored; ${hint} shows why`;
   };
   const refused = sumOf(mesh.refusedRecords);
