@@ -29,16 +29,16 @@ void Assembler::addUnicast(Peer &source, uint16_t network, const uint8_t *bytes,
   breakRun();
 }
 
-void Assembler::addFlooded(Peer &source, uint32_t floodedBy, uint16_t network, const uint8_t *bytes, size_t length) {
+void Assembler::addFlooded(Peer &source, Peer &neighbour, uint16_t network, const uint8_t *bytes, size_t length) {
   Fragment fragment;
   if (!decode(source, network, bytes, length, &fragment)) return;
   if (fragment.count == 1) {
-    return delivery_.deliver(source, floodedBy, network, const_cast<uint8_t *>(fragment.bytes), fragment.length, true);
+    return delivery_.deliver(source, neighbour.shortId, network, const_cast<uint8_t *>(fragment.bytes), fragment.length, true);
   }
-  fragment.floodedBy = floodedBy;
+  fragment.floodSource = source.shortId;
   Body body;
-  if (!source.floodReassembly.add(fragment, now_, counters_, &body)) return;
-  delivery_.deliver(source, floodedBy, body.network, body.bytes.get(), body.length, false);
+  if (!neighbour.floodReassembly.add(fragment, now_, counters_, &body)) return;
+  delivery_.deliver(source, neighbour.shortId, body.network, body.bytes.get(), body.length, false);
 }
 
 void Assembler::endBatch() {
@@ -50,6 +50,8 @@ void Assembler::expire(Peer &source) {
   source.reassembly.expire(now_, counters_);
   source.floodReassembly.expire(now_, counters_);
 }
+
+bool Assembler::hasNetwork(uint16_t network) const { return taps_.has(network); }
 
 // Parses a fragment's header. Counts a drop and returns false if the fragment is malformed, or belongs to a network
 // that this host does not have.

@@ -19,14 +19,15 @@ class Assembler {
 
   // Adds a fragment of a unicast frame. `bytes` begins with the fragment header, and must stay valid until `endBatch`.
   void addUnicast(Peer &source, uint16_t network, const uint8_t *bytes, size_t length);
-  // Like `addUnicast`, for a fragment of a flooded frame. `floodedBy` is the short id of the neighbour that sent the
-  // fragment to us.
-  void addFlooded(Peer &source, uint32_t floodedBy, uint16_t network, const uint8_t *bytes, size_t length);
+  // Like `addUnicast`, for a fragment of a flooded frame. `neighbour` sent the fragment to us.
+  void addFlooded(Peer &source, Peer &neighbour, uint16_t network, const uint8_t *bytes, size_t length);
   // Delivers or copies all frames and fragments that are still in the receive buffer. Call this after each batch of
   // datagrams, before the buffer is reused.
   void endBatch();
   // Drops the source's frames that stayed incomplete for too long.
   void expire(Peer &source);
+  // Whether this host has the network, so that its frames are delivered.
+  bool hasNetwork(uint16_t network) const;
 
  private:
   bool decode(Peer &source, uint16_t network, const uint8_t *bytes, size_t length, Fragment *fragment);

@@ -54,6 +54,10 @@ void Delivery::deliver(Peer &source, uint32_t floodedBy, uint16_t network, uint8
     if (length > heldBytesMax) return refuse(source, forged);
     return hold(source, {source.shortId, network, forged, now_, {body, body + length}});
   }
+  // A confined neighbour pays for the floods that it forwards, because it may have forged their source.
+  Peer *neighbour = peers_.find(floodedBy);
+  Peer &payer = neighbour != nullptr && neighbour->networks.has_value() ? *neighbour : source;
+  if (!admitsMac(payer, network, frame)) return counters_.drop(Counter::dropConfined, payer.drops);
   if (addresses.kind == FrameKind::resolution) {
     solicitations_.answered(network, addresses.advertised != 0 ? addresses.advertised : addresses.source, frame);
   }
@@ -131,11 +135,16 @@ void Delivery::forget(const Peer &peer) {
   held_.erase(std::remove_if(held_.begin(), held_.end(), isOfPeer), held_.end());
 }
 
-bool Delivery::isOwnData(const Peer &source, uint16_t network, const uint8_t *frame, size_t available) const {
+bool Delivery::isOwnData(Peer &source, uint16_t network, const uint8_t *frame, size_t available) const {
   const FrameAddresses addresses = readAddresses(ownership_.range, frame, available);
   return addresses.kind == FrameKind::data && ownership_.forgedIn(addresses, source.key) == 0 &&
          !hasOthersBridge(source, frame) && !exceedsConfinement(source, network, addresses) &&
-         !posesAsPublic(source, addresses, frame, available);
+         !posesAsPublic(source, addresses, frame, available) && admitsMac(source, network, frame);
+}
+
+// Counts the frame's source MAC against the quota of a confined sender. Returns false if the quota is used up.
+bool Delivery::admitsMac(Peer &sender, uint16_t network, const uint8_t *frame) const {
+  return !sender.networks.has_value() || sender.macQuota.admits(macIn(network, loadMac(frame + 6)), now_);
 }
 
 // Whether a confined host, which an admin has limited to some networks, sent a frame that it must not: in a network

@@ -57,7 +57,8 @@ class Delivery {
     std::vector<uint8_t> body;
   };
 
-  bool isOwnData(const Peer &source, uint16_t network, const uint8_t *frame, size_t available) const;
+  bool isOwnData(Peer &source, uint16_t network, const uint8_t *frame, size_t available) const;
+  bool admitsMac(Peer &sender, uint16_t network, const uint8_t *frame) const;
   bool hasOthersBridge(const Peer &source, const uint8_t *frame) const;
   bool exceedsConfinement(const Peer &source, uint16_t network, const FrameAddresses &addresses) const;
   bool posesAsPublic(const Peer &sender, const FrameAddresses &addresses, const uint8_t *frame, size_t available) const;

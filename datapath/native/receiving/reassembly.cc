@@ -22,15 +22,16 @@ Reassembly::~Reassembly() {
 }
 
 // Searches from the newest frame backwards, because the fragments of one frame mostly arrive consecutively.
-std::list<Body>::iterator Reassembly::findAt(uint32_t frame) {
+std::list<Body>::iterator Reassembly::findAt(uint32_t frame, uint32_t floodSource) {
   for (auto body = bodies_.end(); body != bodies_.begin();) {
-    if ((--body)->frame == frame) return body;
+    --body;
+    if (body->frame == frame && body->floodSource == floodSource) return body;
   }
   return bodies_.end();
 }
 
 Body *Reassembly::find(uint32_t frame) {
-  const auto body = findAt(frame);
+  const auto body = findAt(frame, 0);
   return body == bodies_.end() ? nullptr : &*body;
 }
 
@@ -48,7 +49,7 @@ void Reassembly::dropOldest() {
 }
 
 bool Reassembly::add(const Fragment &fragment, Micros now, Counters &counters, Body *finished) {
-  auto body = findAt(fragment.frame);
+  auto body = findAt(fragment.frame, fragment.floodSource);
   if (body == bodies_.end()) {
     const size_t room = fragment.count * fragment.stride;
     // To make room, only this source's own older frames are dropped, and never those of another peer.
@@ -62,7 +63,7 @@ bool Reassembly::add(const Fragment &fragment, Micros now, Counters &counters, B
     }
     body = bodies_.emplace(bodies_.end());
     body->network = fragment.network;
-    body->floodedBy = fragment.floodedBy;
+    body->floodSource = fragment.floodSource;
     body->frame = fragment.frame;
     body->count = fragment.count;
     body->stride = fragment.stride;

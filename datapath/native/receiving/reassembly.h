@@ -1,8 +1,8 @@
 // Reassembles the frames of one source from fragments that arrive in any order. After a partial delivery
 // (partial_frames.h) only fragment 0 is kept, so that late fragments can still be delivered with its headers. There are
 // limits on the incomplete frames of each source (the oldest is dropped), on the bytes of all sources, and on time.
-// Floods have a separate `Reassembly`, because a relay could forge their fragments and displace authenticated
-// fragments.
+// The source of a flood can be forged, so floods have a separate `Reassembly` for each neighbour that sends them. A
+// neighbour can therefore neither add to nor displace the frames of another.
 #pragma once
 #include <bitset>
 #include <list>
@@ -25,8 +25,8 @@ constexpr size_t unfinishedBytesMax = 32 << 20;
 struct Fragment {
   // The number of the frame's network, from the hop header.
   uint16_t network = defaultNetwork;
-  // For a flood, the short id of the neighbour that sent this fragment; otherwise 0.
-  uint32_t floodedBy = 0;
+  // For a flood, the short id of the source that it names; otherwise 0.
+  uint32_t floodSource = 0;
   uint32_t frame;
   unsigned index;
   unsigned count;
@@ -42,7 +42,7 @@ bool decodeFragment(const uint8_t *bytes, size_t length, Fragment *fragment);
 // arrived.
 struct Body {
   uint16_t network = defaultNetwork;
-  uint32_t floodedBy = 0;
+  uint32_t floodSource = 0;
   uint32_t frame = 0;
   unsigned count = 0;
   unsigned present = 0;
@@ -58,10 +58,9 @@ struct Body {
   std::bitset<fragmentsMax> seen;
   std::unique_ptr<uint8_t[]> bytes;
 
-  // Whether a fragment with this frame's id agrees with the earlier fragments. A flood is checked against the rights of
-  // the neighbour that sent it, so another neighbour must not add fragments.
+  // Whether a fragment with this frame's id agrees with the earlier fragments.
   bool matches(const Fragment &fragment) const {
-    return fragment.network == network && fragment.floodedBy == floodedBy && fragment.count == count && fragment.stride == stride;
+    return fragment.network == network && fragment.count == count && fragment.stride == stride;
   }
   // Returns the number of bytes that are allocated for the frame.
   size_t room() const { return isRecovered ? stride : count * stride; }
@@ -102,7 +101,7 @@ class Reassembly {
   }
 
  private:
-  std::list<Body>::iterator findAt(uint32_t frame);
+  std::list<Body>::iterator findAt(uint32_t frame, uint32_t floodSource);
   static void shrink(Body &body);
   void dropOldest();
   // Whether discarding this incomplete frame counts as a drop. It does not if the frame was delivered in part.

@@ -112,11 +112,12 @@ void Receiver::receiveFlood(Session &session, uint8_t *content, size_t length) {
   if (!peer->mayJoin(network) || !session.owner->mayJoin(network)) {
     return counters_.drop(Counter::dropConfined, session.owner->drops);
   }
-  if (!peer->floods.accept(load64(content + 8))) return counters_.add(Counter::dropFloodRepeated);
+  FloodState &state = assembler_.hasNetwork(network) ? peer->floodsByNetwork[network] : peer->transitFloods;
+  if (!state.window.accept(load64(content + 8))) return counters_.add(Counter::dropFloodRepeated);
   const std::vector<uint32_t> *hops = peers_.floodHops(source);
   const size_t copies = 1 + (hops == nullptr ? 0 : hops->size());
   const Micros began = monotonicMicros();
-  if (!peer->floodLimit.admits(sourceMacOf(content, length), length, copies, floodTime_.isLeft(began), began)) {
+  if (!state.limit.admits(sourceMacOf(content, length), length, copies, floodTime_.isLeft(began), began)) {
     return counters_.drop(Counter::dropFloodLimited, peer->drops);
   }
   if (hops != nullptr && content[1] > 1) {
@@ -129,7 +130,7 @@ void Receiver::receiveFlood(Session &session, uint8_t *content, size_t length) {
       sender_.sendFloodFragment(*hop, content, length, now_);
     }
   }
-  assembler_.addFlooded(*peer, session.peer, network, content + hopFloodBytes, length - hopFloodBytes);
+  assembler_.addFlooded(*peer, *session.owner, network, content + hopFloodBytes, length - hopFloodBytes);
   floodTime_.spend(began, monotonicMicros());
 }
 

@@ -643,13 +643,79 @@ testVariants(
 );
 
 testVariants(
-  "the fragments of a flood come from one neighbour",
-  ({ first }: { first: number }) => {
+  "the fragments of a flood come from one neighbour, and name one source",
+  ({ first, named }: { first: number; named: number }) => {
     const frame = ipv4({ ...tcp, toMac: broadcast });
-    const part = (index: number) => flood(2, 0, fragmentOf(frame, index), hex(index, 8));
+    const part = (index: number) => flood(index === 0 ? named : 2, 0, fragmentOf(frame, index), hex(index, 8));
     return outcomeOf(...setUp, arrive(datagram(first, part(0)), datagram(2, part(1)), datagram(2, part(2))));
   },
-  { first: 2 },
+  { first: 2, named: 2 },
   passes,
-  [["first", 3, "dropMalformed"]],
+  [
+    ["first", 3, "nothing"],
+    ["named", 4, "nothing"],
+  ],
+);
+
+// Host 3 forges floods in the name of host 2.
+
+testVariants(
+  "a forged sequence number suppresses no flood of another network",
+  ({ forgedIn, sentIn }: { forgedIn: number; sentIn: number }) => {
+    const frame = whole(ipv4({ ...call, toMac: broadcast }));
+    const forged = datagram(3, flood(2, forgedIn, frame, hex(0xffff_ffff, 8)));
+    return outcomeOf(...setUp, arrive(forged), arrive(datagram(2, flood(2, sentIn, frame))));
+  },
+  { forgedIn: 7, sentIn: 1 },
+  "network 1",
+  [
+    ["forgedIn", 0, "network 1"],
+    ["forgedIn", 1, "dropFloodRepeated"],
+    ["sentIn", 8, "dropFloodRepeated"],
+  ],
+);
+
+testVariants(
+  "forged fragments displace no flood of another neighbour",
+  ({ sender }: { sender: number }) => {
+    const frame = ipv4({ ...tcp, toMac: broadcast });
+    const part = (index: number) => datagram(2, flood(2, 1, fragmentOf(frame, index), hex(index, 8)));
+    const forged = Array.from({ length: 32 }, (_, at) =>
+      datagram(sender, flood(2, 0, fragmentOf(frame, 0, { id: 10 + at }), hex(10 + at, 8))),
+    );
+    return outcomeOf(...setUp, arrive(part(0), part(1)), arrive(...forged), arrive(part(2)));
+  },
+  { sender: 3 },
+  "network 1",
+  [["sender", 2, "dropReassemblyFull"]],
+);
+
+// Host 2 has already sent from `earlier` MACs.
+
+const carriers = {
+  unicast: (frame: string) => [datagram(2, direct(0, whole(frame)))],
+  fragments: (frame: string) => [0, 1, 2].map((index) => datagram(2, direct(0, fragmentOf(frame + padding, index)))),
+  "flood in another name": (frame: string) => [datagram(2, flood(4, 0, whole(frame)))],
+  "flood through another host": (frame: string) => [datagram(3, flood(2, 0, whole(frame)))],
+};
+const newMac = { networks: terms.networks, earlier: 4_096, mac: 5_000, carrier: "unicast" as keyof typeof carriers };
+
+testVariants(
+  "a confined host cannot fill the bridge with MACs",
+  ({ networks, earlier, mac, carrier }: typeof newMac) => {
+    const from = (number: number) =>
+      ipv4({ ...call, toMac: chosenMac(1), fromMac: `06${hex(number, 5)}`, type: 0x9000 });
+    const filling = Array.from({ length: earlier }, (_, number) => sent(from(number)));
+    return outcomeOf(...setUp, peer(2, { networks }), ...filling, arrive(...carriers[carrier](from(mac))));
+  },
+  newMac,
+  "dropConfined",
+  [
+    ["networks", undefined, passes],
+    ["earlier", 4_095, passes],
+    ["mac", 0, passes],
+    ["carrier", "fragments", "dropConfined"],
+    ["carrier", "flood in another name", "dropConfined"],
+    ["carrier", "flood through another host", "dropConfined"],
+  ],
 );

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <optional>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "../address.h"
@@ -20,6 +21,7 @@
 #include "../sessions/session.h"
 #include "../sessions/window.h"
 #include "host_key.h"
+#include "mac_quota.h"
 
 namespace weave {
 
@@ -107,6 +109,12 @@ struct DeliveryCheck {
   uint32_t session = 0, relay = 0;
   uint32_t sent = 0, missing = 0;
   Micros at = 0;
+};
+
+// The duplicate detection and the rate limit of the floods that name one source.
+struct FloodState {
+  FloodWindow window;
+  FloodRateLimit limit{peerFloodRates, randombytes_random()};
 };
 
 struct Peer {
@@ -213,12 +221,15 @@ struct Peer {
   uint32_t hopInUse = 0;
 
   // --- Receiver, Relay
-  FloodWindow floods;
-  FloodRateLimit floodLimit{peerFloodRates, randombytes_random()};
+  // Any host of a network can forge this peer's floods there, so each network of this host has a separate state.
+  std::unordered_map<uint16_t, FloodState> floodsByNetwork;
+  // The networks whose floods this host only forwards share one state, because a peer can name any number of them.
+  FloodState transitFloods;
   RelayShare relayShare;
 
   // --- Assembler, LossRecovery
   Reassembly reassembly;
+  // The floods that this peer sent or forwarded to us, whichever source they name.
   Reassembly floodReassembly;
   // True while `LossRecovery` has this peer in its list of peers with incomplete frames.
   bool isRecovering = false;
@@ -227,6 +238,7 @@ struct Peer {
   // The last IPv4 address that the peer used without owning it, and when. Both are 0 if that never happened.
   uint32_t forged = 0;
   Micros forgedAt = 0;
+  MacQuota macQuota;
 
   // --- For reports
   PeerTraffic traffic;
