@@ -12,6 +12,8 @@ import type { Unicast } from "./wire.ts";
 
 /** The cost of skipping a record without decoding it. */
 const skipCost = 64;
+/** The cost of decoding a record, besides its bytes. */
+const decodeCost = 512;
 /** The bytes that a broadcast may have besides its records and their lengths, such as the ring's genesis. */
 const headerBytesMax = 1_024;
 const lengthBytes = 4;
@@ -102,7 +104,9 @@ function costToNeighbour({ verdict, bytes }: Screened): number {
     case "delayed":
       return skipCost;
     case "unverified":
-      return 2 * skipCost + bytes / 2;
+      return decodeCost + bytes;
+    case "malformed":
+      return signatureCost + 4 * bytes;
     case "forged":
     case "mismatched":
       return signatureCost + bytes;

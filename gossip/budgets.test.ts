@@ -192,3 +192,12 @@ test("a relay that has collected a host's unicasts cannot use them to block or b
   for (let sent = 0; sent < 350; sent++) router.receive(hostile, unicast(hostile));
   expect([...router.named]).toEqual([hostile.key]);
 });
+
+test("small malformed records use up the budget of their sender, but not of its relay", () => {
+  const { relay, far } = chain();
+  const malformed = signRecord(crypto, hostile, valuesDomain, { epoch: 0, version: 1, content: Uint8Array.of(0xff) });
+  const payload = encodeRecords(Array.from({ length: 2_000 }, () => malformed));
+  for (let round = 0; round < 8; round++) relay.receive(hostile, broadcast("values", payload));
+  expect(relay.charged.get(hostile.key)).toBeGreaterThan(rates.neighbour.burst);
+  expect(far.charged.get(relayId.key)).toBeLessThan(rates.neighbour.burst / 2);
+});

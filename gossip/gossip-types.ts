@@ -17,12 +17,13 @@ export const payloadBytesMax = 262_144;
  * - `new`: it is verified, and its author has paid for it.
  * - `known`: this router has it.
  * - `delayed`: its claimed author is over its budget.
- * - `unverified`: it is malformed, outdated or not allowed now, so its signature was not checked.
+ * - `malformed`: it cannot be decoded, which can take as long to find out as checking a signature.
+ * - `unverified`: it is outdated or not allowed now, so its signature was not checked.
  * - `forged`: its signature is wrong.
  * - `mismatched`: its signature is wrong here, but may be right for a router in another state.
  */
 export type Screened =
-  | { readonly verdict: "new" | "known" | "unverified" | "forged" | "mismatched"; readonly bytes: number }
+  | { readonly verdict: "new" | "known" | "malformed" | "unverified" | "forged" | "mismatched"; readonly bytes: number }
   | { readonly verdict: "delayed"; readonly bytes: number; readonly author: PeerKey };
 
 /** Gossip's view of a channel's state. The module that owns the channel merges each `deliver` output. */

@@ -355,7 +355,7 @@ export class RecordSet<T> {
     if (this.#ids.has(id) || this.#waiting.get(id) !== undefined) return "known";
     if (this.#isDelayed(bytes)) return "delayed";
     const read = this.#decodeCached(bytes)?.record;
-    if (!read?.ok) return "unverified";
+    if (!read?.ok) return "malformed";
     const record = read.value;
     if (this.#isFromFuture(record) || this.#isOutdated(record)) return "unverified";
     if (!this.#mayWrite(record) || !this.#limits.hasRoom(record)) return "unverified";

@@ -158,6 +158,7 @@ export class Topology implements ChannelState {
   #screenOne(candidate: Candidate, bytes: number): Screened {
     if (candidate.kind === "delayed") return { verdict: "delayed", bytes, author: candidate.author };
     if (candidate.kind === "gap" && candidate.unverified) return { verdict: "forged", bytes };
+    if (candidate.kind === "refused") return { verdict: "malformed", bytes };
     if (candidate.kind !== "candidate") return { verdict: "unverified", bytes };
     const { record } = candidate;
     const forged = {
