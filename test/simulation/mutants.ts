@@ -437,7 +437,7 @@ export const mutants: readonly Mutant[] = [
     story: "a hostile member",
     violation: "malformed delta",
     file: "ipam-crdt/messages.ts",
-    find: 'this.#parts.outbox.event("warn", "delta-malformed", { source, reason: delta.error });',
+    find: 'this.#parts.outbox.event("warn", "delta-malformed", { source: source ?? "unknown", reason: delta.error });',
     replace: 'throw new Error("malformed delta");',
   },
   {
