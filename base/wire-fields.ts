@@ -3,7 +3,6 @@
  * shares no memory with the input. The decoder gives each absent field the default of its type: 0, false, no text, no
  * bytes or null.
  */
-import protobuf from "protobufjs/minimal.js";
 import * as v from "valibot";
 import { decodeSafely, plain } from "./bytes.ts";
 import { failed, ok, type Result } from "./error.ts";
@@ -14,25 +13,7 @@ import { isPrintable } from "./printable.ts";
 /** The class that protobuf.js generates for a message, in `generated/`. */
 interface Codec {
   encode(fields: never): { finish(): Uint8Array };
-  decode(bytes: Uint8Array | protobuf.Reader): object;
-}
-
-/** The most fields in a message without long lists. It leaves room for the fields of later releases. */
-export const plainFieldsMax = 32;
-
-/**
- * Returns a reader that throws after `fieldsMax` fields, including nested, repeated and unknown ones. Use it for each
- * message that is charged by its payload. A field of two bytes takes as long to decode as a large payload, and protobuf
- * lets a sender repeat any field, so a padded message would take thousands of times the work that it pays for.
- */
-export function limitedReader(bytes: Uint8Array, fieldsMax = plainFieldsMax): protobuf.Reader {
-  const reader = protobuf.Reader.create(bytes);
-  let fields = 0;
-  reader.tag = () => {
-    if (++fields > fieldsMax) throw new RangeError(`the message has more than ${fieldsMax} fields`);
-    return protobuf.Reader.prototype.tag.call(reader);
-  };
-  return reader;
+  decode(bytes: Uint8Array): object;
 }
 
 export const anyBytes = v.pipe(
@@ -103,15 +84,14 @@ export function readAs<Schema extends v.GenericSchema>(
   }
 }
 
-/** Decodes a message and checks it, as `readAs`. `fieldsMax` is as in `limitedReader`. */
+/** Decodes a message and checks it, as `readAs`. */
 export function decodeAs<Schema extends v.GenericSchema>(
-  codec: Codec,
+  codec: Pick<Codec, "decode">,
   schema: Schema,
   bytes: Uint8Array,
   name: string,
-  fieldsMax = Number.POSITIVE_INFINITY,
 ): Result<v.InferOutput<Schema>> {
-  const decoded = decodeSafely(bytes, (input) => codec.decode(limitedReader(input, fieldsMax)));
+  const decoded = decodeSafely(bytes, (input) => codec.decode(input));
   return decoded.ok ? readAs(schema, decoded.value, name) : decoded;
 }
 

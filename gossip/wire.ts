@@ -20,14 +20,13 @@ import {
   bytesUpTo,
   caseOf,
   encodeAs,
-  limitedReader,
   listOf,
   numberIn,
-  plainFieldsMax,
   readCase,
   unlessDefault,
 } from "../base/wire-fields.ts";
 import { payloadBytesMax } from "./gossip-types.ts";
+import { limitedReader, plainFieldsMax } from "./limited-reader.ts";
 
 /** The longest frame that decodes: a payload and its envelope. */
 export const gossipFrameBytesMax: number = payloadBytesMax + 1_024;

@@ -18,12 +18,12 @@ import {
   decodeAs,
   encodeAs,
   numberIn,
-  plainFieldsMax,
   printableUpTo,
   readCase,
   unlessDefault,
 } from "../base/wire-fields.ts";
 import { payloadBytesMax } from "../gossip/gossip-types.ts";
+import { limitedReader } from "../gossip/limited-reader.ts";
 
 export const genesisBytesMax = 1_024;
 export const meshIdLength = 16;
@@ -76,9 +76,8 @@ export function encodeRingDelta(delta: RingDelta): Uint8Array {
 }
 
 export function decodeRingDelta(bytes: Uint8Array): Result<RingDelta> {
-  return bytes.length > payloadBytesMax
-    ? failed("delta-size")
-    : decodeAs(ipam.RingDelta, RingDelta, bytes, "delta", plainFieldsMax);
+  const decode = (input: Uint8Array) => ipam.RingDelta.decode(limitedReader(input));
+  return bytes.length > payloadBytesMax ? failed("delta-size") : decodeAs({ decode }, RingDelta, bytes, "delta");
 }
 
 export function encodeMessage(meshId: Uint8Array | undefined, message: KnownMessage): Uint8Array {

@@ -15,10 +15,10 @@ import { failed, ok, type Result } from "../base/error.ts";
 import { mesh } from "../base/generated/mesh.js";
 import { type HostId, keyBytes, type PeerKey, shortIdOf } from "../base/host-id.ts";
 import { partitionPoint } from "../base/lists.ts";
-import { limitedReader } from "../base/wire-fields.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import { hostIdOf } from "../crypto/identity.ts";
 import { type DecodeCache, noDecodeCache } from "../gossip/decode-cache.ts";
+import { limitedReader } from "../gossip/limited-reader.ts";
 import { digestEntry } from "../gossip/record-digest.ts";
 import {
   type Envelope,

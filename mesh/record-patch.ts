@@ -11,7 +11,8 @@
 import { decodeSafely, fromHex, plain, toHex } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import { mesh } from "../base/generated/mesh.js";
-import { encodeAs, limitedReader } from "../base/wire-fields.ts";
+import { encodeAs } from "../base/wire-fields.ts";
+import { limitedReader } from "../gossip/limited-reader.ts";
 import {
   checkLinks,
   countLinks,

@@ -23,14 +23,13 @@ import {
   caseOf,
   decodeAs,
   encodeAs,
-  limitedReader,
   listOf,
   numberIn,
-  plainFieldsMax,
   printableUpTo,
   readCase,
   unlessDefault,
 } from "../base/wire-fields.ts";
+import { limitedReader, plainFieldsMax } from "../gossip/limited-reader.ts";
 
 export const protocolVersion = 1;
 
@@ -185,13 +184,9 @@ export function encodeTopologyDelta(delta: TopologyDelta): Uint8Array {
 }
 
 export function decodeTopologyDelta(bytes: Uint8Array): Result<TopologyDelta> {
-  return decodeAs(
-    mesh.TopologyDelta,
-    TopologyDelta,
-    bytes,
-    "delta",
-    recordsPerDeltaMax + patchesPerDeltaMax + plainFieldsMax,
-  );
+  const fieldsMax = recordsPerDeltaMax + patchesPerDeltaMax + plainFieldsMax;
+  const decode = (input: Uint8Array) => mesh.TopologyDelta.decode(limitedReader(input, fieldsMax));
+  return decodeAs({ decode }, TopologyDelta, bytes, "delta");
 }
 
 export function encodeTargetList(targets: readonly string[]): Uint8Array {
