@@ -249,8 +249,12 @@ spec:
             requests:
               cpu: 50m
               memory: 120Mi
+          # Kubernetes refuses another pod with one of these as its hostPort, which would divert the router's traffic.
           ports:
             - { name: control, containerPort: 6783, hostPort: 6783, protocol: TCP }
+            - { name: sleeve, containerPort: 6783, hostPort: 6783, protocol: UDP }
+            - { name: fast-path, containerPort: 6784, hostPort: 6784, protocol: UDP }
+            - { name: probes, containerPort: 6781, hostPort: 6781, protocol: TCP }
             - { name: metrics, containerPort: 6782, hostPort: 6782, protocol: TCP }
           readinessProbe:
             # The agent's own port. On a host of the mesh, that host's router has the metrics' port.
@@ -443,4 +447,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 8498619c5cf1b7f1bad84d9a75dbd1c832387502fc1f425ff7aa497f94c5b34b
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 1b592d6edf7cd30bbf6329c3705f79b8dbe397e3461dc6cdcbd6298d2df2fffc

@@ -58,6 +58,8 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("with the real program", 
     expect(text).toContain("port = 7000");
     expect(text).toContain("metrics-addr = 0.0.0.0:6782");
     expect(text).toContain("{ name: control, containerPort: 7000, hostPort: 7000, protocol: TCP }");
+    for (const reserved of ["7000, protocol: UDP", "7001, protocol: UDP", "6781, protocol: TCP"])
+      expect(text).toContain(`hostPort: ${reserved}`);
     expect(text).toContain("release: main");
   });
 

@@ -58,8 +58,12 @@ spec:
           terminationMessagePolicy: FallbackToLogsOnError
           resources:
             {{- toYaml .Values.resources.router | nindent 12 }}
+          # Kubernetes refuses another pod with one of these as its hostPort, which would divert the router's traffic.
           ports:
             - { name: control, containerPort: {{ $port }}, hostPort: {{ $port }}, protocol: TCP }
+            - { name: sleeve, containerPort: {{ $port }}, hostPort: {{ $port }}, protocol: UDP }
+            - { name: fast-path, containerPort: {{ add1 $port }}, hostPort: {{ add1 $port }}, protocol: UDP }
+            - { name: probes, containerPort: 6781, hostPort: 6781, protocol: TCP }
             - { name: metrics, containerPort: {{ $metricsPort }}, hostPort: {{ $metricsPort }}, protocol: TCP }
           readinessProbe:
             # The agent's own port. On a host of the mesh, that host's router has the metrics' port.
