@@ -16,7 +16,7 @@ import { carriesIpv6, readSysctl } from "../../host/devices/sysctl.ts";
 import { type KernelState, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import type { Address } from "../../host/netlink/address.ts";
 import { getLink, setLink } from "../../host/netlink/link.ts";
-import { masquerade, match, type Rule } from "../../host/nftables/rules.ts";
+import { isFromProgram, masquerade, match, type Rule } from "../../host/nftables/rules.ts";
 import type { DualAddress } from "../containers/dual-address.ts";
 
 export interface Translation {
@@ -73,8 +73,6 @@ export function translationTable(bridge: string, wanted: Translation): TableSpec
   return { ...table, chains: stageChains({ snat_gateway: rulesOf(bridge, wanted) }) };
 }
 
-const noUser = 0xffff_ffff;
-
 function rulesOf(bridge: string, { range, leaving, entering, isNode }: Translation): readonly Rule[] {
   const translate = masquerade({ isRandom: true });
   const rules: Rule[] = [];
@@ -105,7 +103,7 @@ function rulesOf(bridge: string, { range, leaving, entering, isNode }: Translati
   // member could forge a source outside the range, and its packets would get this host's address as their source. A
   // bridged frame matches neither case, because at this hook it has no incoming interface and no socket.
   const isRouted = [match("meta iif", "!=", 0), match("iifname", "!=", bridge)];
-  const isOwn = [match("meta skuid", "!=", noUser)];
+  const isOwn = [isFromProgram];
   for (const subnet of entering) for (const origin of [isRouted, isOwn]) enter(subnet, origin);
   // Masquerade a node's own connections to Services. The kernel chooses their source by the route to the Service's
   // address, so it is not a mesh address, and kube-proxy keeps that source unless it has a `clusterCIDR`. The pod's

@@ -256,3 +256,6 @@ export const hairpin = (family: IpFamily): Statement => ({
 });
 /** Sends the packet out of the interface with this index (`fwd`). For the family `netdev` only. */
 export const forwardTo = (interfaceIndex: number): Statement => ({ forwardTo: interfaceIndex });
+
+/** Matches the packets of any program's socket. No user has this id, and the kernel's own packets have no user. */
+export const isFromProgram = match("meta skuid", "!=", 0xffff_ffff);

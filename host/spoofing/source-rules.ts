@@ -19,6 +19,7 @@ import {
   drop,
   goto,
   type Interval,
+  isFromProgram,
   jump,
   match,
   type NamedSet,
@@ -283,6 +284,18 @@ export const hostCopyRule: Rule = [
   // Exclude the tunnels of a routed mesh. They match `weave*` too, but are not bridges, so they flood no copies.
   match("iifname", "!=", "weave-*"),
   drop("not_exposed"),
+];
+
+/**
+ * Keeps the host's programs from sending with a container's address. In IPv6 that needs only `IP_FREEBIND`, and no
+ * capability, so any user or pod with `hostNetwork` could pass a policy. The rule does not test the interface, because
+ * DNAT may yet lead the packet into the mesh. The kernel may use such a source, as when a firewall resets a connection.
+ */
+export const programAsContainerRule: Rule = [
+  isIn("saddr", "mesh", "IPv6"),
+  isFromProgram,
+  match("fib saddr type", "!=", "local"),
+  forged,
 ];
 
 /** The ICMP code "fragment reassembly time exceeded", which is the same in both families (RFC 792, RFC 4443). */

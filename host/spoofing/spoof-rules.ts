@@ -43,6 +43,7 @@ import {
   containerCopyRules,
   hostCopyRule,
   optionErrorRules,
+  programAsContainerRule,
   reassemblyErrorRules,
   type Sources,
   sourceFrames,
@@ -437,7 +438,7 @@ export function spoofTables(
   const packetStages = stageChains({
     source_check: [...packets.arriving, ...packetSources.arriving, ...portRules],
     input_access: [hostCopyRule],
-    output_access: [...reassemblyErrorRules, ...optionErrorRules],
+    output_access: [...reassemblyErrorRules, ...optionErrorRules, programAsContainerRule],
   });
   return [
     {

@@ -7,6 +7,7 @@ import {
   containerCopyRules,
   hostCopyRule,
   optionErrorRules,
+  programAsContainerRule,
   reassemblyErrorRules,
   type Sources,
   sourceFrames,
@@ -22,6 +23,8 @@ const [tap7, worker, lan7] = ["weave-tap0007", "vethweplworker", "lan7"];
 
 /** Packets from this port pass only with the priority that keeps the frames of a LAN port off the fast path. */
 const needsSleeve = 1004;
+/** The host's firewall resets forwarded connections to this port. */
+const rejectedPort = 1005;
 
 /** A subnet outside the range in which the host has an address on the mesh. */
 const beyond = { host: "192.168.8.1", peer: "192.168.8.9", host6: "fd08::1", peer6: "fd08::9" };
@@ -63,6 +66,7 @@ const layout: Layout = {
         ip saddr 172.17.0.0/16 oifname != docker0 masquerade; iifname weave ip saddr 10.32.0.2 oifname weave masquerade; }; }
     table ip reports { chain sent { type filter hook output priority -300; meta l4proto igmp notrack; }; }
     table ip6 tracking { chain tracking { ct state new; }; }
+    table ip6 firewall { chain passing { type filter hook forward priority 0; tcp dport ${rejectedPort} reject with tcp reset; }; }
     table bridge steering { chain leaving { type filter hook postrouting priority 0
       udp sport ${needsSleeve} meta priority != ${priorityFor(sleeveMark)} drop; }; }
     table netdev lan { chain arriving { type filter hook ingress devices = { ${lan}, ${lan7} } priority 0
@@ -545,12 +549,32 @@ function trialsOfParameterProblems() {
   });
 }
 
+function trialsOfHostPrograms() {
+  return [
+    ...trials(
+      "a program of the host sends with a container's address",
+      { from: "host", source: "fd00::2", target: "fd00::9", isOfUser: true },
+      "dropped",
+      [{ isOfUser: false }, "dropped"],
+      [{ target: "fd05::fe" }, "dropped"],
+      [{ source: "fd00::1" }, `${tap}, tracked`],
+      [{ source: "fd05::99" }, `${tap}, tracked`],
+    ),
+    ...trials(
+      "the host's firewall resets a connection in a container's name",
+      { from: "eth0", source: "fd05::fe", target: "fd00::2", protocol: "tcp", port: rejectedPort },
+      "refused",
+    ),
+  ];
+}
+
 const allTrials = (filtersBridges: boolean) => [
   ...trialsForHost(),
   ...trialsOfFragments(),
   ...trialsOfReassemblyErrors(),
   ...trialsOfSourceRoutedErrors(),
   ...trialsOfParameterProblems(),
+  ...trialsOfHostPrograms(),
   ...trialsAcrossBridge(filtersBridges),
   ...trialsForAll(filtersBridges),
 ];
@@ -561,6 +585,7 @@ const ownRules = [
   ...containerCopyRules,
   ...reassemblyErrorRules,
   ...optionErrorRules,
+  programAsContainerRule,
   ...parts.flatMap(({ arriving, chains }) => [...arriving, ...chains.flatMap(({ rules }) => rules)]),
 ];
 export const isSourceRule = (rule: Rule): boolean => ownRules.some((own) => isDeepStrictEqual(own, rule));
