@@ -293,7 +293,8 @@ describe("a hostile neighbour", () => {
     const honest = new StrangePeer(neighbour.socket, own, h1.underlay);
     const frame = udpFrame("02:00:00:00:09:ff", "02:00:00:00:00:01", h1.overlay, port, Buffer.alloc(1_500));
     const [first, last] = directPieces(frame, 98, 1_000) as [Buffer, Buffer];
-    await dropped("dropMalformed", 1, () => {
+    // Each neighbour has its own reassembly, so both halves stay incomplete.
+    await dropped("dropReassemblyTimeout", 2, () => {
       for (const [sender, piece] of [
         [neighbour, first],
         [honest, last],
