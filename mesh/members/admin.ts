@@ -174,7 +174,7 @@ export class Admin {
     if (this.#membership.standingOf(request.peer).state !== "unknown") return;
     if (!isInvited(crypto, mesh.recoveryKey, request.peer, request)) return;
     if (this.#membership.shortIds.isTaken(request.peer)) return;
-    if (mesh.needsJoinTime(invitation) && !this.#isFresh(request)) return;
+    if (mesh.needsJoinTime(invitation, request.peer) && !this.#isFresh(request)) return;
     const { notice } = request;
     // A host that has left needs a new notice. Members have seen the token's signature, and could otherwise replay it
     // to admit the host while it is powered off.

@@ -397,6 +397,17 @@ test("a forgotten host returns with a valid token and a correct clock, but not b
   expect(dial(host, issuer)).toBe(true);
 });
 
+test("a host that the mesh remembers returns although its clock has stood still", () => {
+  const { issuer, host, worker, powerOff, passDays, deliver, dial } = departedHost();
+  const robot = worker(6, issuer);
+  deliver(issuer, powerOff(robot, issuer));
+  issuer.neededByRing = new Set([robot.key]);
+  passDays(8);
+  expect([host, robot].map(({ key }) => issuer.members.wasMember(key))).toEqual([false, true]);
+  expect(issuer.members.whyRefuse(robot.key, robot.launch().credentials())).toBe("admission-pending");
+  expect(dial(robot, issuer)).toBe(true);
+});
+
 test.each(["ejected", "ejected after its timeout", "confined"])(
   "a host that a user %s is never forgotten",
   (action) => {

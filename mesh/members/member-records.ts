@@ -208,9 +208,11 @@ export class MemberRecords {
     return floorsOf(this.records, author).find(({ value }) => isForgettable(statement) && voids(value, version));
   }
 
-  /** Whether the mesh may have forgotten hosts of the invitation, so that a join needs a signed time (join-time.ts). */
-  needsJoinTime(invitation: Invitation): boolean {
+  /** Whether the mesh may have forgotten the peer, so that its join needs a signed time (join-time.ts). */
+  needsJoinTime(invitation: Invitation, peer: PeerKey): boolean {
     if (!hasForgettableTerms(invitation)) return false;
+    // A host that is known to have left returns with a new notice, which rules out a replay without a clock.
+    if (this.membership.hasLeft(peer)) return false;
     return this.membership.appointments().some(({ value }) => floorsOf(this.records, value.peer).length > 0);
   }
 

@@ -4,6 +4,7 @@ import type { RefusalCode } from "../../crypto/refusal.ts";
 import { authorOf, decodeRecords, encodeRecords } from "../../gossip/signed-record.ts";
 import { mayBecomeNode } from "./clusters.ts";
 import { decodeCredentials, encodeCredentials } from "./credentials.ts";
+import { hasForgettableTerms } from "./floor.ts";
 import { isRecent } from "./join-time.ts";
 import type { MemberRecords } from "./member-records.ts";
 
@@ -33,7 +34,7 @@ export function whyRefuse(
   if (open && membership.shortIds.isTaken(peer)) return "duplicate-id";
   const cluster = open?.terms.cluster;
   if (cluster !== undefined && !mayBecomeNode(membership, peer, cluster)) return "not-a-member";
-  if (open && mesh.needsJoinTime(open) && !isRecent(time, secondsOn(open.issuer))) return "invitation-expired";
+  if (open && mesh.needsJoinTime(open, peer) && !isRecent(time, secondsOn(open.issuer))) return "invitation-expired";
   // The expiry is judged by the issuer's clock, because that clock has set it.
   if (open) return open.expires > secondsOn(open.issuer) ? "admission-pending" : "invitation-expired";
   if (invitation) return "invitation-invalid";
@@ -49,8 +50,8 @@ export function expiryText(mesh: MemberRecords, credentials: Uint8Array, seconds
   const open = shown && mesh.membership.invitation(shown.invitation);
   if (!open) return undefined;
   const time = (unixTime: number) => `${new Date(1_000 * unixTime).toISOString().slice(0, 19).replace("T", " ")} UTC`;
-  if (mesh.needsJoinTime(open) && !isRecent(joinTime, seconds))
-    return `the request to join has expired: the clock of the joining host shows ${time(joinTime?.seconds ?? 0)}, and that of the refusing host ${time(seconds)}`;
+  if (open.expires > seconds && hasForgettableTerms(open) && !isRecent(joinTime, seconds))
+    return `the request to join has expired: the clock of the joining host shows ${time(joinTime?.seconds ?? 0)}, and that of the refusing host ${time(seconds)}. Correct the clock that is wrong`;
   return `the invitation expired at ${time(open.expires)} by the clock of the admin that made it; the clock of the refusing host shows ${time(seconds)}`;
 }
 
