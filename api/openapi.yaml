@@ -7515,6 +7515,10 @@ components:
               description: "For a container that a policy selects: its networks that policies do not cover."
             floating: {type: boolean, description: Other containers or machines may have the address too.}
           required: [address, name]
+        warnings:
+          type: array
+          items: {type: string}
+          description: The ends' hosts that get no access until an admin approves them.
       required: [from, to]
     NamesView:
       type: object

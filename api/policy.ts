@@ -112,6 +112,7 @@ export type NamedEndsView = Json<typeof NamedEndsView>;
 export const NamedEndsView = v.object({
   from: NamedEndView,
   to: v.object({ ...NamedEndView.entries, address: v.string() }),
+  warnings: v.optional(about(v.array(v.string()), "The ends' hosts that get no access until an admin approves them.")),
 });
 
 export type PolicyAppliedView = Json<typeof PolicyAppliedView>;

@@ -62,10 +62,14 @@ export class HostApprovals {
     for (const host of hosts) await this.#accepted.set(keyOf(host), { implied: true });
   }
 
-  /** Returns a warning for each member whose name the policies trust, and that lacks an approval. */
-  warnings(policies: readonly Policy[]): readonly string[] {
+  /**
+   * Returns a warning for each member whose name the policies trust, and that lacks an approval.
+   * @param only limits the warnings to the hosts with these names
+   */
+  warnings(policies: readonly Policy[], only?: readonly string[]): readonly string[] {
     const mentions = policies.flatMap((policy) => trustedNamesOf(policy).map((name) => ({ name, id: policy.id })));
     return [...Map.groupBy(mentions, ({ name }) => name)].flatMap(([name, mentioning]) => {
+      if (only && !only.includes(name)) return [];
       const holders = this.#mesh.get().holders.get(name);
       if (holders === undefined || (this.names.get()?.has(name) ?? true)) return [];
       const ids = mentioning.map(({ id }) => id);

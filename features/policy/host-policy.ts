@@ -39,6 +39,7 @@ import { MemberAddresses } from "./member-addresses.ts";
 import { MeshDomain } from "./mesh-domain.ts";
 import { sharedValuesOf } from "./mesh-objects.ts";
 import type { Objects, PodTag } from "./objects/objects.ts";
+import { hostLabel } from "./objects/owner-labels.ts";
 import { podPeersOf } from "./objects/policy.ts";
 import { type ObjectsRead, readObjects } from "./objects/read-objects.ts";
 import { judgedAddresses } from "./pod-interface.ts";
@@ -48,6 +49,7 @@ import { type DomainPolicies, keysTestedBy } from "./selected-labels.ts";
 import { hostsOfPods } from "./selections.ts";
 import { refuseServiceRange } from "./service-range.ts";
 import { unlabelledEnd } from "./unlabelled-end.ts";
+import { podAt } from "./verdict.ts";
 import { readViewpoints, type Viewpoints } from "./viewpoint.ts";
 
 export interface PolicyOptions {
@@ -378,7 +380,11 @@ export class HostPolicy {
     const domains = { kubernetes: this.#cluster, mesh: this.#mesh };
     const { objects, host } = this.#viewpoints(this.#deps.endpoints.all())(ends, (domain) => domains[domain].objects);
     const viewOf = (end: "from" | "to") => namedEndView(objects, ends[end], host.egressAddresses);
+    const hostNames = [ends.from, ends.to].flatMap(({ text }) => podAt(objects, text)?.labels[hostLabel] ?? []);
+    const policies = Object.values(domains).flatMap((domain) => [...domain.objects.policies.values()]);
+    const warnings = this.#approvals.warnings(policies, [from, to, ...hostNames]);
     return {
+      ...(warnings.length > 0 && { warnings }),
       from: source?.isHost ? { address: null, name: from } : { ...viewOf("from"), ...(source && { name: from }) },
       to: { ...viewOf("to"), ...(target && { name: to }) },
     };

@@ -76,7 +76,7 @@ function heading({ from, to }: NamedEndsView, verdict: Verdict, service: string)
   return `${place(from)} may ${verdict === "allowed" ? "" : "not "}connect to ${place(to)} ${service}`;
 }
 
-function notes({ from, to }: NamedEndsView): readonly string[] {
+function notes({ from, to, warnings = [] }: NamedEndsView): readonly string[] {
   const floating = [from, to]
     .filter((end) => end.floating)
     .map(
@@ -86,5 +86,6 @@ function notes({ from, to }: NamedEndsView): readonly string[] {
   return [
     ...new Set([from, to].flatMap(({ name, ownNetworks }) => ownNetworkNotes({ pod: name, ownNetworks }))),
     ...floating,
+    ...warnings.map((warning) => `  ! ${warning}`),
   ];
 }

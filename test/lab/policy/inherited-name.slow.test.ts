@@ -54,6 +54,10 @@ test("a new machine under the old name gains nothing, even if the policies are c
   await lab.settled();
   for (const sender of [client, "h2"]) await soon(() => reachedBy(sender)).toEqual(["open"]);
   expect(await says("h1", "weave status")).toContain("weave host approve h2");
+  const explain = (from: Box) =>
+    says("h1", `weave policy explain ${from.address} ${servers.get("allow-in")!.address}:80`);
+  expect(await explain(client)).toContain("weave host approve h2");
+  expect(await explain(servers.get("open")!)).not.toContain("weave host approve");
 });
 
 test("only an admin's approval gives it the access", async () => {
