@@ -103,6 +103,16 @@ test("an offline member does not protect the hoard of a reachable host", () => {
   expect(ownedByServer(world, back)).toBe(0);
 });
 
+test("its removal does not protect the hoard for the length of the quarantine", () => {
+  const world = hoarded();
+  world.crash(world.node(server));
+  world.roles.ejected.add(world.keyOf(server));
+  for (const node of world.nodes) world.step(node, { kind: "members-changed" });
+  tick(world);
+  expect(ownedByServer(world, back)).toBe(0);
+  expect(allocated(world, office, "db", back).ok).toBe(true);
+});
+
 test("an admin takes nothing that the host may have donated behind a partition", () => {
   const world = hoarded();
   world.partition([0, 1, 1]);

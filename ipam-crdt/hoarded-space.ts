@@ -60,10 +60,13 @@ export class HoardedSpace {
   /** Returns the hoards that a network needs and that are safe to take. `heard` has the hosts whose records we have. */
   #blockingHoards(heard: ReadonlySet<PeerKey>): readonly Hoard[] {
     const { authority, ownership, separateNetworks } = this.#replica;
-    const members = authority.members().map(({ peer }) => ({ peer, usable: this.#replica.usableBy(peer) }));
+    const members = new Set(authority.members().map(({ peer }) => peer));
+    // A removed host owns addresses until its quarantine ends, and a hoarder can give it more.
+    const owners = new Set(ownership?.claims.flatMap((claim) => claim.owners));
+    const hosts = Array.from(members.union(owners), (peer) => ({ peer, usable: this.#replica.usableBy(peer) }));
     return separateNetworks.flatMap(({ subnet }) => {
       const window = rangeOf(subnet);
-      const outsiders = members.filter(({ usable }) => usable && overlapping(usable, window).length === 0);
+      const outsiders = hosts.filter(({ usable }) => usable && overlapping(usable, window).length === 0);
       const claims = overlapping(ownership?.claims ?? [], window);
       const hoards = outsiders.flatMap(({ peer: host }) => {
         const ranges = joined(
@@ -75,7 +78,7 @@ export class HoardedSpace {
         return ranges.length > 0 ? { host, subnet, ranges } : [];
       });
       if (hoards.length === 0) return [];
-      const users = Array.from(new Set(members).difference(new Set(outsiders)), ({ peer }) => peer);
+      const users = [...members.difference(new Set(outsiders.map(({ peer }) => peer)))];
       const freeOn = (peer: PeerKey) =>
         choosableCount(this.#unused(peer, ownership?.owned.get(peer) ?? [], window), subnet);
       const free = users.reduce((sum, peer) => sum + (heard.has(peer) ? freeOn(peer) : 0), 0);
