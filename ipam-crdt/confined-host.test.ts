@@ -2,15 +2,15 @@
 import { expect, test } from "vitest";
 import { type Cidr, parseCidr } from "../base/address.ts";
 import { rangeOf, sizeOf, within } from "./range.ts";
-import { allocated, small, started } from "./testing/started-world.ts";
+import { allocated, ownedBy, small, started } from "./testing/started-world.ts";
 import type { World } from "./testing/world.ts";
 import { encodeMessage } from "./wire.ts";
 
 const back = parseCidr("10.9.0.192/27") as Cidr;
 const [admin, office, server] = [0, 1, 2];
 
-function mesh(): World {
-  const world = started(3, small);
+function mesh(range = small): World {
+  const world = started(3, range);
   const networks = [{ name: "weave", subnet: { address: 0, prefixLength: 0 } }];
   world.roles.terms.set(world.keyOf(server), { networks, ephemeralSeconds: undefined });
   world.runFor(5_000);
@@ -61,6 +61,34 @@ test("it gets no address of another network, however it asks", () => {
   for (const wanted of [back, { address: back.address + 5, prefixLength: 32 }, small]) drain(world, wanted);
   expect(ownedByServer(world, back)).toBe(0);
   expect(ownedByServer(world, small)).toBeGreaterThan(200);
+});
+
+test("it cannot drain a future subnet, which therefore works without an admin's takeback", () => {
+  const world = mesh(parseCidr("10.9.0.0/16") as Cidr);
+  const future = parseCidr("10.9.7.0/24") as Cidr;
+  for (const prefixLength of [24, 27, 32]) drain(world, { ...future, prefixLength });
+  expect(ownedByServer(world, future)).toBe(204);
+  world.crash(world.node(server));
+  expect(allocated(world, office, "db", future).ok).toBe(true);
+});
+
+test("it gets all of a small default subnet, and of its own separate network", () => {
+  const world = mesh(parseCidr("10.9.0.0/16") as Cidr);
+  const [narrow, own] = ["10.9.7.0/27", "10.9.8.0/24"].map(parseCidr) as [Cidr, Cidr];
+  drain(world, narrow);
+  world.roles.terms.set(world.keyOf(server), { networks: [{ name: "own", subnet: own }], ephemeralSeconds: undefined });
+  drain(world, own);
+  // A subnet's first address is of no use to a container, so nobody donates it.
+  expect([narrow, own].map((subnet) => ownedByServer(world, subnet))).toEqual([31, 255]);
+});
+
+test("it inherits nothing from a leaving host while an unconfined one is present", () => {
+  const world = mesh();
+  drain(world, back);
+  const before = ownedBy(world, server, office);
+  world.request(world.node(admin), { kind: "leave" });
+  world.runFor(6_000);
+  expect([server, office].map((host) => ownedBy(world, host, office))).toEqual([before, 256 - before]);
 });
 
 test("it assigns no address of another network, even if it owns no others", () => {

@@ -172,7 +172,11 @@ export function heirAmong(replica: Replica, peers: readonly PeerKey[]): PeerKey 
   };
   const others = peers.filter((key) => key !== identity.key && mayInherit(key)).toSorted();
   const permanent = others.filter((key) => authority.termsOf(key).ephemeralSeconds === undefined);
-  const preferred = permanent.length > 0 ? permanent : others;
+  const lasting = permanent.length > 0 ? permanent : others;
+  // A confined heir would get the addresses that this host has kept for future networks (future-subnets.ts).
+  const unconfined = lasting.filter((key) => authority.termsOf(key).networks === undefined);
+  const isConfined = authority.termsOf(identity.key).networks !== undefined;
+  const preferred = unconfined.length > 0 && !isConfined ? unconfined : lasting;
   const edges = new Set(ours.flatMap(({ start, end }) => [start, end]));
   const isAdjacent = (key: PeerKey) =>
     ownership?.owned.get(key)?.some(({ start, end }) => edges.has(start) || edges.has(end));

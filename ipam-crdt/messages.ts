@@ -13,6 +13,7 @@ import type { ChannelState } from "../gossip/gossip-types.ts";
 import { holderText } from "./address-checks.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
 import { cautiousBlock, donatedBlock, ephemeralGiftMax, reusedBlock } from "./donation.ts";
+import { spareForConfined } from "./future-subnets.ts";
 import { decodeGenesis, type Genesis } from "./genesis.ts";
 import type { GracefulLeave } from "./graceful-leave.ts";
 import type { Outbox } from "./outbox.ts";
@@ -189,7 +190,7 @@ export class Messages {
     const terms = replica.authority.termsOf(from);
     const allowed = replica.usableParts(from, [wanted]);
     if (gracefulLeave.left || allowed.length === 0) return answer;
-    const offered = allowed.flatMap((range) => within(replica.owned(), range));
+    const offered = this.#offeredTo(from, allowed, replica.ring.genesis);
     const single = prefixLength === 32;
     if (single && assigned.isUsed(address)) {
       const holder = assigned.holder(address);
@@ -216,6 +217,15 @@ export class Messages {
     this.#recentGifts = [...this.#recentGifts, { block, to: from, knownAt: now + giftSpreadsMs + outbox.roundTripMs }];
     outbox.event("info", "space-donated", { to: from, first: block.start, size: block.end - block.start });
     return { ...answer, records };
+  }
+
+  /** Returns this host's addresses in `allowed` from which it may donate to the requester. */
+  #offeredTo(requester: PeerKey, allowed: readonly Range[], { cidr }: Genesis): readonly Range[] {
+    const { replica } = this.#parts;
+    const ours = allowed.flatMap((range) => within(replica.owned(), range));
+    const { networks } = replica.authority.termsOf(requester);
+    if (networks === undefined || replica.usableBy(replica.identity.key) !== undefined) return ours;
+    return spareForConfined(ours, replica.owned(), cidr, networks);
   }
 
   #noteReturned(ranges: readonly Range[]): void {

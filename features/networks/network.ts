@@ -4,6 +4,7 @@
  */
 import { type Cidr, cidrSize } from "../../base/address.ts";
 import { hashOf } from "../../base/bytes.ts";
+import { subnetPrefixLength } from "../../ipam-crdt/future-subnets.ts";
 import { overlaps, type Range, rangeOf } from "../../ipam-crdt/range.ts";
 
 export interface Network {
@@ -50,7 +51,7 @@ export function chooseSubnet(
   taken: readonly Range[],
   unwanted: readonly Range[],
 ): Cidr | undefined {
-  const prefixLength = Math.max(range.prefixLength + 4, Math.min(range.prefixLength + 8, 24));
+  const prefixLength = subnetPrefixLength(range);
   if (prefixLength > prefixLengthMax) return undefined;
   const count = 2 ** (prefixLength - range.prefixLength);
   const isApart = (subnet: Cidr, others: readonly Range[]) => !others.some(overlaps.bind(undefined, rangeOf(subnet)));
