@@ -23,7 +23,18 @@ import {
 import type { AssignedAddresses } from "./assigned-addresses.ts";
 import type { AddressOwner, HostTerms, IpamReply, IpamRequest } from "./ipam-types.ts";
 import type { Outbox } from "./outbox.ts";
-import { alignedBlocks, contains, joined, type Range, rangeOf, sizeOf, within, without } from "./range.ts";
+import {
+  alignedBlocks,
+  contains,
+  isWithinAny,
+  joined,
+  overlapping,
+  type Range,
+  rangeOf,
+  sizeOf,
+  within,
+  without,
+} from "./range.ts";
 import { usedIn } from "./record.ts";
 import type { Replica } from "./replica.ts";
 import type { Donor, SearchOutcome, SpaceRequests } from "./space-request.ts";
@@ -216,6 +227,7 @@ export class Allocator {
     for (let from = 1; from < avoid.length; from++) address ??= pickIn(preferredIn(subnet, avoid.slice(from).flat()));
     address ??= pickIn([rangeOf(subnet)]);
     if (address === undefined) {
+      if (overlapping(this.#replica.settling, rangeOf(subnet)).length > 0) return undefined;
       const failure = this.#failure(this.#search(moment, subnet), subnet);
       address = failure && this.#leasedIn(subnet, moment);
       if (address === undefined) return failure;
@@ -278,6 +290,7 @@ export class Allocator {
     if (edge) return edge;
     const outside = this.#outsideNetworks({ address, prefixLength: 32 });
     if (outside) return outside;
+    if (isWithinAny(this.#replica.settling, address)) return undefined;
     if (this.#ownedWithin({ start: address, end: address + 1 }).length > 0) {
       this.#spaceRequests.end({ address, prefixLength: 32 });
       return this.#give(owner, wanted);
@@ -408,9 +421,10 @@ export class Allocator {
     return outsideNetworks(this.#terms, this.#replica.separateNetworks, wanted);
   }
 
-  /** Returns the parts of `ranges` that this host may use. */
+  /** Returns the parts of `ranges` that this host may use now. */
   #usable(ranges: readonly Range[]): readonly Range[] {
-    return this.#replica.usableParts(this.#replica.identity.key, ranges);
+    const { identity, settling } = this.#replica;
+    return this.#replica.usableParts(identity.key, ranges).flatMap((range) => without(range, settling));
   }
 
   get #terms(): HostTerms {

@@ -149,6 +149,20 @@ test("an admin takes nothing that the host may have donated behind a partition",
   expect(ownedByServer(world, back)).toBe(32);
 });
 
+test("a donation that crosses the takeback causes no duplicate address", () => {
+  const world = hoarded();
+  tick(world, 1);
+  world.runFor(5_000);
+  // The admin's messages are lost for a moment, too briefly for anyone to notice.
+  world.groups = [0, 1, 1];
+  expect(allocated(world, office, "db", back, 500).ok).toBe(true);
+  world.groups = [0, 0, 0];
+  world.step(world.node(admin), { kind: "unix-time", unixMs: world.now });
+  for (let i = 0; i < 29; i++) world.allocate(world.node(admin), `c${i}`, back);
+  world.runFor(12_000);
+  expect([world.violations, world.held.size, ownedByServer(world, back)]).toEqual([[], 30, 0]);
+});
+
 test("a gift to a key that only a dismissed admin admitted is void on every host", () => {
   const world = started(4, small);
   world.runFor(5_000);

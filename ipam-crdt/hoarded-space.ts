@@ -5,7 +5,7 @@
  */
 import { type Cidr, formatCidr } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
-import type { Millis } from "../base/time.ts";
+import { type Millis, never } from "../base/time.ts";
 import { choosableCount } from "./address-checks.ts";
 import type { Outbox } from "./outbox.ts";
 import { alignedBlocks, joined, overlapping, type Range, rangeOf, sizeOf, within, without } from "./range.ts";
@@ -15,6 +15,11 @@ import type { Replica } from "./replica.ts";
 const freeMin = 16;
 /** How long a shortage must last, so that an honest host's donations can arrive first. */
 const shortageMs: Millis = 4_000;
+/**
+ * How long taken addresses stay unused, in addition to two round trips. An honest host may have donated them at the same
+ * moment, and the receiver needs this time to ask for those that its containers already have.
+ */
+const settleMs: Millis = 1_000;
 /** The maximum number of records that one review signs. The next review continues. */
 const signedMax = 256;
 
@@ -30,10 +35,22 @@ export class HoardedSpace {
   readonly #outbox: Outbox;
   /** When each shortage was first seen, by subnet. */
   #shortSince: ReadonlyMap<string, Millis> = new Map();
+  #settledAt: Millis = never;
 
   constructor(replica: Replica, outbox: Outbox) {
     this.#replica = replica;
     this.#outbox = outbox;
+  }
+
+  wakeAt(): Millis {
+    return this.#settledAt;
+  }
+
+  /** Frees the taken addresses for use once they have settled. */
+  advance(now: Millis): void {
+    if (now < this.#settledAt) return;
+    this.#replica.settling = [];
+    this.#settledAt = never;
   }
 
   /**
@@ -50,10 +67,12 @@ export class HoardedSpace {
     const hoards = isActing ? this.#blockingHoards(present.difference(new Set(awaited))) : [];
     const subnets = hoards.map(({ subnet }) => formatCidr(subnet));
     this.#shortSince = new Map(subnets.map((subnet) => [subnet, this.#shortSince.get(subnet) ?? now]));
+    // A further takeback would prolong the wait for the last one.
+    if (this.#settledAt !== never) return;
     let room = signedMax;
     for (const hoard of hoards) {
       const since = this.#shortSince.get(formatCidr(hoard.subnet)) ?? now;
-      if (room > 0 && now >= since + shortageMs + this.#outbox.roundTripMs) room -= this.#take(hoard, room);
+      if (room > 0 && now >= since + shortageMs + this.#outbox.roundTripMs) room -= this.#take(now, hoard, room);
     }
   }
 
@@ -91,7 +110,7 @@ export class HoardedSpace {
   }
 
   /** Takes up to `room` blocks of a hoard, and returns their number. */
-  #take({ host, subnet, ranges }: Hoard, room: number): number {
+  #take(now: Millis, { host, subnet, ranges }: Hoard, room: number): number {
     const { identity, ownership } = this.#replica;
     // The host's containers keep their addresses in case the confinement is undone. But the host can claim to use every
     // address, so its word counts only if it leaves at least half of them.
@@ -106,6 +125,8 @@ export class HoardedSpace {
       const rival = overlapping(ownership?.disputes ?? [], block)[0]?.owners.find((owner) => owner !== host);
       this.#replica.assign([block], rival ?? identity.key, 0, ownership?.claims);
     }
+    this.#replica.settling = joined([...this.#replica.settling, ...blocks]);
+    this.#settledAt = now + settleMs + 2 * this.#outbox.roundTripMs;
     this.#outbox.event("info", "space-taken-over", { from: host, addresses: sizeOf(blocks) });
     return blocks.length;
   }

@@ -123,6 +123,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     this.#outbox.roundTripMs = roundTripMs;
     this.#storeCheck.roundTripMs = roundTripMs;
     if (!this.#started) this.#start(now);
+    this.#hoardedSpace.advance(now);
     switch (input.kind) {
       case "wake":
         break;
@@ -189,6 +190,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
     if (!this.#started) return 0;
     return Math.min(
       this.#mayGive ? this.#ringAdmin.wakeAt() : never,
+      this.#hoardedSpace.wakeAt(),
       this.#storeCheck.wakeAt(),
       this.#spaceRequests.wakeAt(),
       this.#gracefulLeave.wakeAt(),

@@ -190,8 +190,9 @@ export class Messages {
     const terms = replica.authority.termsOf(from);
     const allowed = replica.usableParts(from, [wanted]);
     if (gracefulLeave.left || allowed.length === 0) return answer;
-    const offered = this.#offeredTo(from, allowed, replica.ring.genesis);
     const single = prefixLength === 32;
+    const settling = single ? [] : within(replica.settling, wanted);
+    const offered = this.#offeredTo(from, allowed, replica.ring.genesis).flatMap((range) => without(range, settling));
     if (single && assigned.isUsed(address)) {
       const holder = assigned.holder(address);
       return { ...answer, inUse: true, holder: holder ? holderText(holder) : "" };
@@ -208,6 +209,7 @@ export class Messages {
     };
     const block = blockOf(true) ?? (message.sparesLeases ? undefined : blockOf(false));
     this.#recentGifts = this.#recentGifts.filter(({ knownAt }) => now < knownAt);
+    if (!block && settling.length > 0) return { ...answer, busy: true };
     // If the space has just gone to a third host, answer "busy". A refusal would end the requester's search before
     // the requester learns that it must ask the new owner.
     if (!block)

@@ -78,6 +78,8 @@ export class Replica {
   voided: readonly Claim[] = [];
   /** The mesh's separate networks. The list may be empty while no member is confined. */
   separateNetworks: SeparateNetworks = [];
+  /** Addresses just taken back from a hoarder, which this admin does not use yet (hoarded-space.ts). Sorted and disjoint. */
+  settling: readonly Range[] = [];
   readonly #refused: RefusedRecord[] = [];
   #newerUsage: Usage | undefined;
   #unixMs = 0;
