@@ -5,14 +5,16 @@
 import { isDeepStrictEqual } from "node:util";
 import { derived, type Input } from "../../base/input.ts";
 import { abridged } from "../../base/lists.ts";
+import { isHostName } from "../../mesh/members/host-name.ts";
 import type { HostStatus } from "../../mesh/members/members-types.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { SharingDeps } from "../shared-value.ts";
-import { acceptedKeys } from "./objects/accepted-keys.ts";
+import { acceptedKeys, reservedNames } from "./objects/accepted-keys.ts";
 import type { Policy } from "./objects/policy.ts";
 import { type ApprovedNames, trustedNamesOf } from "./objects/trusted-names.ts";
 
 type Deps = SharingDeps & Pick<FeatureContext, "members" | "revisions">;
+type Policies = ReadonlyMap<string, Policy>;
 
 export class HostApprovals {
   /** A name that two members share after a partition counts only if both are approved. */
@@ -44,22 +46,39 @@ export class HostApprovals {
 
   /**
    * Returns the members that an admin approves by replacing the policies `before` with `after`: the sole holders of
-   * names that no policy has trusted so far, and that were never approved for any key. O(shared values).
+   * names that no policy has ever trusted, and that were never approved for any key. O(shared values).
    */
-  impliedBy(before: Iterable<Policy>, after: Iterable<Policy>): readonly HostStatus[] {
-    const added = new Set([...after].flatMap(trustedNamesOf)).difference(new Set([...before].flatMap(trustedNamesOf)));
-    if (added.size === 0) return [];
-    // This includes the void values of removed hosts.
-    const used = new Set(Array.from(this.#deps.values.all(), ([name]) => acceptedKeys.keyOf(name)?.id));
-    return [...added].flatMap((name) => {
-      const holders = this.#mesh.get().holders.get(name) ?? [];
-      return holders.length === 1 && !used.has(name.toLowerCase()) ? holders : [];
-    });
+  impliedBy(before: Policies, after: Policies): readonly HostStatus[] {
+    return this.#newNamesIn(before, after).flatMap((name) => this.#soleHolderOf(name) ?? []);
   }
 
-  /** Stores the approvals that `impliedBy` has found. @throws NOT_AN_ADMIN, SHARED_VALUES_FULL */
-  async storeImplied(hosts: readonly HostStatus[]): Promise<void> {
-    for (const host of hosts) await this.#accepted.set(keyOf(host), { implied: true });
+  /**
+   * Stores the approvals of `impliedBy`, and reserves the other new names. Call it before the policies are shared.
+   * @param approveHosts if false, only admins are approved. They need that when their role ends
+   * @throws NOT_AN_ADMIN, SHARED_VALUES_FULL
+   */
+  async bindNames(before: Policies, after: Policies, approveHosts: boolean): Promise<void> {
+    for (const name of this.#newNamesIn(before, after)) {
+      const host = this.#soleHolderOf(name);
+      if (host && (approveHosts || host.state === "admin")) await this.#accepted.set(keyOf(host), { implied: true });
+      else await reservedNames.on(this.#deps).set({ id: name.toLowerCase() }, {});
+    }
+  }
+
+  #newNamesIn(before: Policies, after: Policies): readonly string[] {
+    const namesIn = (policies: Policies) => new Set([...policies.values()].flatMap(trustedNamesOf));
+    const names = [...namesIn(after).difference(namesIn(before))].filter(isHostName);
+    if (names.length === 0) return [];
+    // This includes the void approvals of removed hosts.
+    const bound = new Set(
+      Array.from(this.#deps.values.all(), ([name]) => (acceptedKeys.keyOf(name) ?? reservedNames.keyOf(name))?.id),
+    );
+    return names.filter((name) => !bound.has(name.toLowerCase()));
+  }
+
+  #soleHolderOf(name: string): HostStatus | undefined {
+    const holders = this.#mesh.get().holders.get(name);
+    return holders?.length === 1 ? holders[0] : undefined;
   }
 
   /**

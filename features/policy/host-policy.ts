@@ -239,9 +239,9 @@ export class HostPolicy {
     manifests: readonly unknown[],
     approveHosts = true,
   ): Promise<PolicyAppliedView & { readonly changed: boolean }> {
-    const implied = this.#impliedBy(this.preview(manifests).objects);
-    // The approvals come first, so that no connection is denied in between. An admin needs one when its role ends.
-    await this.#approvals.storeImplied(implied.filter(({ state }) => approveHosts || state === "admin"));
+    const { objects } = this.preview(manifests);
+    // The approvals come first, so that no connection is denied in between.
+    await this.#approvals.bindNames(this.#mesh.objects.policies, objects.policies, approveHosts);
     const { applied, changed } = await this.#mesh.shared.apply(manifests);
     await this.#meshRules.controller.applied();
     await this.#connectionCheck.run();
@@ -461,7 +461,7 @@ export class HostPolicy {
   }
 
   #impliedBy({ policies }: Objects) {
-    return this.#approvals.impliedBy(this.#mesh.objects.policies.values(), policies.values());
+    return this.#approvals.impliedBy(this.#mesh.objects.policies, policies);
   }
 
   #readApprovals(): void {

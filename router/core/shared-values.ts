@@ -16,7 +16,7 @@ import { hostLevels } from "../../features/levels/announcement.ts";
 import { memberships } from "../../features/multicast/memberships.ts";
 import { declarations } from "../../features/networks/declaration.ts";
 import { networkLimits } from "../../features/networks/limit-report.ts";
-import { acceptedKeys } from "../../features/policy/objects/accepted-keys.ts";
+import { acceptedKeys, reservedNames } from "../../features/policy/objects/accepted-keys.ts";
 import { policyValues } from "../../features/policy/objects/shared-values.ts";
 import { clusterSelectedLabels } from "../../features/policy/selected-labels.ts";
 import { publishApprovals } from "../../features/publish/ports.ts";
@@ -47,6 +47,7 @@ export const kinds: readonly Kind[] = [
   grants,
   publishApprovals,
   acceptedKeys,
+  reservedNames,
   roleRequests,
   roleApprovals,
   intruderReports,

@@ -14,3 +14,9 @@ export const acceptedKeys = new SharedValue({
     implied: v.optional(v.literal(true)),
   }),
 });
+
+/**
+ * The shared value `reserved-name/NAME`: a policy has trusted this host name, in lower case, without approving any host.
+ * It outlasts the policy, so that creating the policy again does not approve a host that has taken the name since.
+ */
+export const reservedNames = new SharedValue({ name: "reserved-name/NAME", schema: v.object({}) });

@@ -43,6 +43,13 @@ test("a host that is renamed to a trusted name gains nothing", async () => {
   await soon(() => reachedBy(client)).toEqual(["open"]);
 });
 
+test("creating the policies again does not approve the first holder of a name", async () => {
+  await sh("h1", "weave policy rm default/allow-in && weave policy rm --cluster deny-not-in");
+  for (const policy of Object.values(policies)) await lab.apply(policy);
+  expect(await says("h1", "weave status")).toContain("weave host approve nas");
+  await soon(() => reachedBy(client)).toEqual(["open"]);
+});
+
 test("a new machine under the old name gains nothing, even if the policies are created again", async () => {
   await sh("h2", "weave reset --force");
   await sh("h1", "weave host rm nas");

@@ -228,6 +228,7 @@ const largestOfAdmins: readonly Case[] = [
   ["route-use/KEY/NAME", "addresses", [{}], "0.0.0.0/0"],
   ["name/KEY/NAME", "names", [{}], ":.apps"],
   ["accepted/KEY/NAME", "fields", [{ implied: true }], "h"],
+  ["reserved-name/NAME", "fields", [{}], "h"],
   ["node-role/KEY", "fields", [{ cluster: "c", id: hex(1, 16) }]],
 ];
 const cases = [...largest.map(([kind, what, values]): Case => [`KEY/${kind}`, what, values]), ...largestOfAdmins];
