@@ -515,7 +515,8 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     // A refusal may carry signed records. A host that returns with a token that is no longer valid learns only from
     // these records that it has left the mesh.
     const mayHaveProof = ["ejected", "not-a-member", "invitation-invalid", "invitation-expired"].includes(end.code);
-    if (mayHaveProof && end.byRemote) this.#credentialsShown(connection, end.record);
+    const mayHaveChallenge = end.code === "admission-pending";
+    if ((mayHaveProof || mayHaveChallenge) && end.byRemote) this.#credentialsShown(connection, end.record);
     // An unanswered connection over datagrams is not reported. The peer's router may be restarting, and the failing
     // TCP dials show that already.
     if (!connection.isTcp && !connection.remote) return;

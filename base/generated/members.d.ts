@@ -247,6 +247,7 @@ export namespace members {
         signature: Uint8Array;
         notice?: (members.Notice.$Properties|null);
         time?: (members.JoinTime.$Properties|null);
+        challenge: Uint8Array;
         static encode(message: members.Credentials.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Credentials & members.Credentials.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -259,6 +260,7 @@ export namespace members {
             signature?: (Uint8Array|null);
             notice?: (members.Notice.$Properties|null);
             time?: (members.JoinTime.$Properties|null);
+            challenge?: (Uint8Array|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = members.Credentials.$Properties;
@@ -272,6 +274,7 @@ export namespace members {
         $unknowns?: Uint8Array[];
         seconds: number;
         signature: Uint8Array;
+        challenge: Uint8Array;
         static encode(message: members.JoinTime.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.JoinTime & members.JoinTime.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -281,6 +284,7 @@ export namespace members {
         interface $Properties {
             seconds?: (number|null);
             signature?: (Uint8Array|null);
+            challenge?: (Uint8Array|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = members.JoinTime.$Properties;

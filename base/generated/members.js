@@ -1103,6 +1103,7 @@ export const members = $root.members = (() => {
         Credentials.prototype.signature = $util.newBuffer([]);
         Credentials.prototype.notice = null;
         Credentials.prototype.time = null;
+        Credentials.prototype.challenge = $util.newBuffer([]);
 
         Credentials.encode = function (message, writer, _depth) {
             if (!writer)
@@ -1121,6 +1122,8 @@ export const members = $root.members = (() => {
                 $root.members.Notice.encode(message.notice, writer.uint32(34).fork(), _depth + 1).ldelim();
             if (message.time != null && $Object.hasOwnProperty.call(message, "time"))
                 $root.members.JoinTime.encode(message.time, writer.uint32(42).fork(), _depth + 1).ldelim();
+            if (message.challenge != null && $Object.hasOwnProperty.call(message, "challenge") && message.challenge.length)
+                writer.uint32(50).bytes(message.challenge);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1193,6 +1196,15 @@ export const members = $root.members = (() => {
                         message.time = $root.members.JoinTime.decode(reader, reader.size(), $undefined, _depth + 1, message.time);
                         continue;
                     }
+                case 6: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.challenge = value;
+                        else
+                            delete message.challenge;
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -1230,6 +1242,7 @@ export const members = $root.members = (() => {
 
         JoinTime.prototype.seconds = 0;
         JoinTime.prototype.signature = $util.newBuffer([]);
+        JoinTime.prototype.challenge = $util.newBuffer([]);
 
         JoinTime.encode = function (message, writer, _depth) {
             if (!writer)
@@ -1242,6 +1255,8 @@ export const members = $root.members = (() => {
                 writer.uint32(8).uint32(message.seconds);
             if (message.signature != null && $Object.hasOwnProperty.call(message, "signature") && message.signature.length)
                 writer.uint32(18).bytes(message.signature);
+            if (message.challenge != null && $Object.hasOwnProperty.call(message, "challenge") && message.challenge.length)
+                writer.uint32(26).bytes(message.challenge);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1291,6 +1306,15 @@ export const members = $root.members = (() => {
                             message.signature = value;
                         else
                             delete message.signature;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.challenge = value;
+                        else
+                            delete message.challenge;
                         continue;
                     }
                 }

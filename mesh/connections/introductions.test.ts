@@ -73,7 +73,7 @@ describe("a listener", () => {
         expect.objectContaining({ kind: "proof" }),
         { kind: "close", code, message: expect.any(String), record: proofOfRefusal, alternatives: [] },
       ]);
-      if (code === "ejected") expect(dialer.shown()[0]).toEqual(proofOfRefusal);
+      expect(dialer.shown()[0]).toEqual(proofOfRefusal);
       expect(dialer.host.mesh.targets().get("10.0.0.1")).toBe(listener.host.key);
     },
   );

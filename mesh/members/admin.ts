@@ -174,7 +174,7 @@ export class Admin {
     if (this.#membership.standingOf(request.peer).state !== "unknown") return;
     if (!isInvited(crypto, mesh.recoveryKey, request.peer, request)) return;
     if (this.#membership.shortIds.isTaken(request.peer)) return;
-    if (mesh.needsJoinTime(invitation, request.peer) && !this.#isFresh(request)) return;
+    if (!this.#isFresh(request, invitation)) return;
     const { notice } = request;
     // A host that has left needs a new notice. Members have seen the token's signature, and could otherwise replay it
     // to admit the host while it is powered off.
@@ -191,9 +191,13 @@ export class Admin {
     this.#sign([{ ...admission, invitation: invitation.key, sequence: notice?.sequence ?? 0 }, ...used]);
   }
 
-  #isFresh({ peer, time }: AdmissionRequest): boolean {
+  #isFresh({ peer, time }: AdmissionRequest, invitation: Invitation): boolean {
     const { crypto, mesh, seconds } = this.#context;
-    return time !== undefined && isRecent(time, seconds) && isJoinTimeOf(crypto, peer, mesh.recoveryKey, time);
+    const challenge = mesh.joinChallenge(invitation, peer);
+    if (!challenge) return true;
+    return (
+      time !== undefined && isRecent(time, seconds, challenge) && isJoinTimeOf(crypto, peer, mesh.recoveryKey, time)
+    );
   }
 
   #decidesAbout(invitation: OpenInvitation): boolean {

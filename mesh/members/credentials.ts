@@ -23,6 +23,8 @@ export interface Credentials {
   /** The request to return. Only an ephemeral host that comes back after leaving presents it. */
   readonly notice?: Notice | undefined;
   readonly time?: JoinTime | undefined;
+  /** In a refusal: what the refused host must sign if its clock is wrong (join-time.ts). */
+  readonly challenge?: Uint8Array | undefined;
 }
 
 /**
@@ -37,10 +39,16 @@ export interface AdmissionRequest extends ShownInvitation {
   readonly time?: JoinTime | undefined;
 }
 
-export function encodeCredentials({ records, invitation, notice, time }: Credentials): Uint8Array {
+export function encodeCredentials({ records, invitation, notice, time, challenge }: Credentials): Uint8Array {
   const shown = invitation && { invitation: keyBytes(invitation.invitation), signature: invitation.signature };
   return plain(
-    wire.Credentials.encode({ records, ...shown, ...(notice && { notice }), ...(time && { time }) }).finish(),
+    wire.Credentials.encode({
+      records,
+      ...shown,
+      ...(notice && { notice }),
+      ...(time && { time }),
+      ...(challenge && { challenge }),
+    }).finish(),
   );
 }
 
@@ -48,8 +56,14 @@ export function encodeCredentials({ records, invitation, notice, time }: Credent
 export function decodeCredentials(bytes: Uint8Array): Credentials {
   const decoded = decodeSafely(bytes, (input) => wire.Credentials.decode(input));
   if (!decoded.ok) return { records: new Uint8Array(0), invitation: undefined };
-  const { records, invitation, signature, notice, time } = decoded.value;
-  return { records: plain(records), invitation: shownIn(invitation, signature), ...noticeIn(notice), ...timeIn(time) };
+  const { records, invitation, signature, notice, time, challenge } = decoded.value;
+  return {
+    records: plain(records),
+    invitation: shownIn(invitation, signature),
+    ...noticeIn(notice),
+    ...timeIn(time),
+    ...(challenge.length === 32 && { challenge: plain(challenge) }),
+  };
 }
 
 export function encodeAdmissionRequest(request: AdmissionRequest): Uint8Array {
@@ -76,7 +90,8 @@ function noticeIn(decoded: wire.Notice.$Properties | null | undefined): { readon
 
 function timeIn(decoded: wire.JoinTime.$Properties | null | undefined): { readonly time?: JoinTime } {
   if (decoded?.signature?.length !== 64) return {};
-  return { time: { seconds: decoded.seconds ?? 0, signature: plain(decoded.signature) } };
+  const challenge = decoded.challenge?.length === 32 ? plain(decoded.challenge) : new Uint8Array(0);
+  return { time: { seconds: decoded.seconds ?? 0, challenge, signature: plain(decoded.signature) } };
 }
 
 function shownIn(invitation: Uint8Array, signature: Uint8Array): ShownInvitation | undefined {

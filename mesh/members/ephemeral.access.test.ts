@@ -389,12 +389,30 @@ test("a forgotten host returns with a valid token and a correct clock, but not b
   const redated = { ...firstRequest.time!, seconds: (unixMs + 8 * dayMs) / 1_000 };
   for (const time of [firstRequest.time, redated, undefined]) deliver(issuer, { ...firstRequest, time });
   expect(issuer.members.wasMember(host.key)).toBe(false);
-  const late = host.launch().credentials();
-  expect(issuer.members.whyRefuse(host.key, late)).toBe("invitation-expired");
-  expect(issuer.members.expiryText(late)).toContain("the clock of the joining host shows 2027-01-15");
+  host.launch();
   together([host]);
   expect(issuer.members.whyRefuse(host.key, host.members.credentials())).toBe("admission-pending");
   expect(dial(host, issuer)).toBe(true);
+});
+
+test.each([-365, 365])("a host whose clock is off by %i days joins by a challenge, which works only once", (days) => {
+  const { issuer, passDays, dial, deliver, powerOff } = departedHost();
+  passDays(8);
+  const robot = new Host(6, { join: inviteOn(issuer, 5, ephemeral, 21) });
+  const first = robot.launch({}, unixMs + days * dayMs).credentials();
+  expect([dial(robot, issuer), issuer.members.whyRefuse(robot.key, first)]).toEqual([false, "admission-pending"]);
+  const credentials = issuer.members.refusalProof(robot.key, first);
+  robot.take(robot.members.step(0, { kind: "credentials", peer: issuer.key, name: "", credentials }));
+  const second = robot.members.credentials();
+  expect(dial(robot, issuer)).toBe(true);
+
+  deliver(issuer, powerOff(robot, issuer));
+  passDays(8);
+  const { invitation, time } = decodeCredentials(second);
+  const current = decodeCredentials(issuer.members.refusalProof(robot.key, second)).challenge!;
+  for (const challenge of [time!.challenge, current])
+    deliver(issuer, { peer: robot.key, name: robot.name, ...invitation!, time: { ...time!, challenge } });
+  expect([current.length, issuer.members.wasMember(robot.key)]).toEqual([32, false]);
 });
 
 test("a host that the mesh remembers returns although its clock has stood still", () => {

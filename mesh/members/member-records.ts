@@ -208,12 +208,13 @@ export class MemberRecords {
     return floorsOf(this.records, author).find(({ value }) => isForgettable(statement) && voids(value, version));
   }
 
-  /** Whether the mesh may have forgotten the peer, so that its join needs a signed time (join-time.ts). */
-  needsJoinTime(invitation: Invitation, peer: PeerKey): boolean {
-    if (!hasForgettableTerms(invitation)) return false;
-    // A host that is known to have left returns with a new notice, which rules out a replay without a clock.
-    if (this.membership.hasLeft(peer)) return false;
-    return this.membership.appointments().some(({ value }) => floorsOf(this.records, value.peer).length > 0);
+  /** Returns the challenge (join-time.ts) for the peer's join, or undefined if the mesh cannot have forgotten the peer. */
+  joinChallenge(invitation: Invitation, peer: PeerKey): Uint8Array | undefined {
+    // A host that is known to have left returns with a new notice, which already rules out a replay.
+    if (!hasForgettableTerms(invitation) || this.membership.hasLeft(peer)) return undefined;
+    const floors = this.membership.admins().flatMap(({ value }) => floorsOf(this.records, value.peer));
+    const ids = floors.map(({ id }) => id).toSorted();
+    return ids.length > 0 ? this.#crypto.sha256(utf8Encode(ids.join())) : undefined;
   }
 
   #merge(payload: Uint8Array): RecordChanges<Statement> {

@@ -97,6 +97,8 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
    * so the token's secret never has to be stored.
    */
   #invitation: ShownInvitation | undefined;
+  /** The challenge in the last refusal, with which this host joins even if its clock is wrong (join-time.ts). */
+  #challenge: Uint8Array | undefined;
   /** Resolves name collisions. It is set only in a mesh with a password, if this launch began without other members. */
   #nameClaim: NameClaim | undefined;
   readonly #absences = new Absences();
@@ -225,7 +227,8 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     const notice = this.#departure.notice?.leaves ? undefined : this.#signedNotice(this.#mesh);
     const invitation = this.#invitation ?? (notice && this.#departure.invitation);
     const time =
-      invitation && signJoinTime(this.#deps.crypto, this.#options.identity, this.#mesh.recoveryKey, this.#seconds());
+      invitation &&
+      signJoinTime(this.#deps.crypto, this.#options.identity, this.#mesh.recoveryKey, this.#seconds(), this.#challenge);
     return encodeCredentials({ records: encodeRecords(proof), invitation, notice, time });
   }
 
@@ -526,7 +529,8 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
 
   #credentialsShown(peer: NamedPeer, credentials: Uint8Array): void {
     if (!this.#mesh) return;
-    const { records, invitation, notice, time } = decodeCredentials(credentials);
+    const { records, invitation, notice, time, challenge } = decodeCredentials(credentials);
+    if (challenge) this.#challenge = challenge;
     if (records.length > 0) this.#merge(this.#next ? records : withoutDismissed(this.#mesh, records));
     const isUnknown = this.#mesh.membership.standingOf(peer.peer).state === "unknown";
     if (invitation && isUnknown) this.#askForAdmission(this.#mesh, { ...peer, ...invitation, notice, time });

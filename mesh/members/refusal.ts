@@ -4,8 +4,6 @@ import type { RefusalCode } from "../../crypto/refusal.ts";
 import { authorOf, decodeRecords, encodeRecords } from "../../gossip/signed-record.ts";
 import { mayBecomeNode } from "./clusters.ts";
 import { decodeCredentials, encodeCredentials } from "./credentials.ts";
-import { hasForgettableTerms } from "./floor.ts";
-import { isRecent } from "./join-time.ts";
 import type { MemberRecords } from "./member-records.ts";
 
 /** A refusal must fit into a handshake frame (mesh/wire.ts). A floor of this size keeps about 500 statements. */
@@ -28,13 +26,12 @@ export function whyRefuse(
   // This host does not know the mesh's members yet, or the peer's credentials are still on their way into our records.
   // The peer dials again soon.
   if (membership.standingOf(self).state === "unknown") return "admission-pending";
-  const { records, invitation, time } = decodeCredentials(credentials);
+  const { records, invitation } = decodeCredentials(credentials);
   if (mesh.admitsDirectly(peer, records)) return undefined;
   const open = invitation && membership.invitation(invitation.invitation);
   if (open && membership.shortIds.isTaken(peer)) return "duplicate-id";
   const cluster = open?.terms.cluster;
   if (cluster !== undefined && !mayBecomeNode(membership, peer, cluster)) return "not-a-member";
-  if (open && mesh.needsJoinTime(open, peer) && !isRecent(time, secondsOn(open.issuer))) return "invitation-expired";
   // The expiry is judged by the issuer's clock, because that clock has set it.
   if (open) return open.expires > secondsOn(open.issuer) ? "admission-pending" : "invitation-expired";
   if (invitation) return "invitation-invalid";
@@ -46,22 +43,23 @@ export function whyRefuse(
  * The message names no host, because the peer that receives it is not a member.
  */
 export function expiryText(mesh: MemberRecords, credentials: Uint8Array, seconds: number): string | undefined {
-  const { invitation: shown, time: joinTime } = decodeCredentials(credentials);
+  const shown = decodeCredentials(credentials).invitation;
   const open = shown && mesh.membership.invitation(shown.invitation);
   if (!open) return undefined;
   const time = (unixTime: number) => `${new Date(1_000 * unixTime).toISOString().slice(0, 19).replace("T", " ")} UTC`;
-  if (open.expires > seconds && hasForgettableTerms(open) && !isRecent(joinTime, seconds))
-    return `the request to join has expired: the clock of the joining host shows ${time(joinTime?.seconds ?? 0)}, and that of the refusing host ${time(seconds)}. Correct the clock that is wrong`;
   return `the invitation expired at ${time(open.expires)} by the clock of the admin that made it; the clock of the refusing host shows ${time(seconds)}`;
 }
 
 /**
  * Returns the records that prove a refusal to the peer, encoded as credentials: its ejection or the floor that voids
- * its admission, and dismissals of the peer or of its admin. The result is empty if there are no such records.
+ * its admission, and dismissals of the peer or of its admin. A host that may have been forgotten also gets
+ * the challenge for its next attempt (join-time.ts). The result is empty if there is nothing to send.
  */
 export function refusalProof(mesh: MemberRecords, peer: PeerKey, credentials: Uint8Array): Uint8Array {
   const { membership } = mesh;
-  const shown = decodeCredentials(credentials).records;
+  const { records: shown, invitation } = decodeCredentials(credentials);
+  const open = invitation && membership.invitation(invitation.invitation);
+  const challenge = open && mesh.joinChallenge(open, peer);
   const floor = mesh.floorAgainst(peer, shown);
   const floors = floor && floor.bytes.length <= floorBytesMax ? [floor] : [];
   const signers = new Set(decodeRecords(shown)?.map(authorOf));
@@ -71,8 +69,8 @@ export function refusalProof(mesh: MemberRecords, peer: PeerKey, credentials: Ui
   const records = membership.isMember(peer)
     ? []
     : [...new Set([...membership.standingOf(peer).proof, ...dismissals, ...floors])];
-  if (records.length === 0) return new Uint8Array(0);
-  return encodeCredentials({ records: encodeRecords(records), invitation: undefined });
+  if (records.length === 0 && !challenge) return new Uint8Array(0);
+  return encodeCredentials({ records: encodeRecords(records), invitation: undefined, challenge });
 }
 
 /**

@@ -158,9 +158,11 @@ export class SimWorld {
       host.members.refusalProof(peer.key, credentials),
     ];
     host.step(this.nowMs, { kind: "credentials", peer: peer.key, name: peer.name, credentials });
-    if (first === undefined || first === "admission-pending") return host.members.whyRefuse(peer.key, credentials);
+    const refusal =
+      first === undefined || first === "admission-pending" ? host.members.whyRefuse(peer.key, credentials) : first;
+    if (refusal === undefined) return undefined;
     peer.step(this.nowMs, { kind: "credentials", peer: host.key, name: host.name, credentials: proof });
-    return first;
+    return refusal;
   }
 
   sendTo(from: SimHost, to: SimHost, payload: Uint8Array): void {
