@@ -86,6 +86,7 @@ export namespace members {
         sequence: number;
         left: boolean;
         pinned: boolean;
+        basis?: (members.Basis.$Properties|null);
         static encode(message: members.Host.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Host & members.Host.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -107,9 +108,32 @@ export namespace members {
             sequence?: (number|null);
             left?: (boolean|null);
             pinned?: (boolean|null);
+            basis?: (members.Basis.$Properties|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = members.Host.$Properties;
+    }
+
+    interface IBasis extends members.Basis.$Properties {
+    }
+
+    class Basis {
+        constructor(properties?: members.Basis.$Properties);
+        $unknowns?: Uint8Array[];
+        author: Uint8Array;
+        version: number;
+        static encode(message: members.Basis.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Basis & members.Basis.$Shape;
+        static getTypeUrl(prefix?: string): string;
+    }
+
+    namespace Basis {
+        interface $Properties {
+            author?: (Uint8Array|null);
+            version?: (number|null);
+            $unknowns?: Uint8Array[];
+        }
+        type $Shape = members.Basis.$Properties;
     }
 
     interface IFloor extends members.Floor.$Properties {

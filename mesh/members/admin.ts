@@ -38,6 +38,7 @@ import {
   statementsMax,
 } from "./statement.ts";
 import {
+  absenceWarnings,
   formerMembersOf,
   lossWarnings,
   releaseSeconds,
@@ -150,7 +151,11 @@ export class Admin {
     const omitted = this.#inherit(before, statements, succession);
     // If the mesh has had `adminsMax` admins, this host's appointment displaces one dismissal.
     const displaced = dismissals.filter(({ peer }) => !this.#membership.wasAdmin(peer));
-    return doneWith([...lossWarnings(omitted, this.#membership), ...displaced.map(displacedAdminWarning)]);
+    return doneWith([
+      ...lossWarnings(omitted, this.#membership),
+      ...absenceWarnings(this.#membership, succession),
+      ...displaced.map(displacedAdminWarning),
+    ]);
   }
 
   /** Signs as many of a succession's statements as the limits allow, and returns the others. */
@@ -395,7 +400,9 @@ export class Admin {
     // effect while the host is an admin. The rename must not turn it into an admission.
     const own = this.#membership.statementsAbout(peer).find(({ statement }) => statement.author === this.#self);
     if (!own && this.#isFull()) return full;
-    this.#sign([renamed({ ...(own?.statement.value ?? this.#statementOf({ peer, name })), ...naming }, name)]);
+    const before = own?.statement.value ?? this.#statementOf({ peer, name });
+    const basis = before.ejected || before.left ? undefined : this.#membership.basisFor(peer, this.#self);
+    this.#sign([renamed({ ...before, ...naming, basis }, name)]);
     return done;
   }
 
@@ -416,7 +423,8 @@ export class Admin {
     const before = this.#statementOf({ peer, name });
     const terms = { ...before.terms, networks };
     if (!fitsRecord(terms)) return tooManyNetworks;
-    this.#sign([{ ...before, terms, revision: Math.min(before.revision + 1, changesMax) }]);
+    const basis = this.#membership.basisFor(peer, this.#self);
+    this.#sign([{ ...before, terms, basis, revision: Math.min(before.revision + 1, changesMax) }]);
     // Check that the new terms took effect. Another admin's terms still apply only if the revision could not rise,
     // because it is at its maximum. The thief of an admin's key may have set it so.
     if (this.#membership.originOf(peer).terms.networks?.length === networks?.length) return done;
@@ -493,7 +501,7 @@ export class Admin {
     // This host's appointment is signed last, so that it is the newest record. If two admins dismiss each other on two
     // sides of a partition, the one that acted later then remains an admin.
     this.#context.write(recoveryKey, [...dismissals, this.#ownAppointment()]);
-    return doneWith(lossWarnings(omitted, this.#membership));
+    return doneWith([...lossWarnings(omitted, this.#membership), ...absenceWarnings(this.#membership, succession)]);
   }
 
   get #mayAppointItself(): boolean {

@@ -383,6 +383,48 @@ test("a restored admin revives a forgotten host neither by a renewal nor by a ne
   expect([issuer, other].map(({ members }) => members.isMember(host.key))).toEqual([false, false]);
 });
 
+const changesOf = ({ key: peer, name }: Host) =>
+  ({
+    rename: { kind: "rename", peer, name: "robot" },
+    confine: { kind: "confine", peer, name, networks: [robots] },
+  }) as const;
+
+test.each([
+  ["rename", "restored"],
+  ["confine", "restored"],
+  ["rename", "recovered"],
+  ["confine", "recovered"],
+] as const)("host %s on an outdated, %s admin does not readmit a forgotten host", (command, how) => {
+  const { issuer, other, member, host, restore, passDays, together } = departedHost();
+  passDays(365);
+  const stale = how === "restored" ? issuer : member;
+  if (how === "restored") restore(issuer);
+  together([stale, host], 1_000);
+  if (how === "recovered") stale.request({ kind: "recover", recoveryKey, dismiss: [] });
+  expect(stale.request(changesOf(host)[command])).toBe("done");
+  other.exchange(stale);
+  stale.exchange(other);
+  expect([other, stale].map(({ members }) => members.isMember(host.key))).toEqual([false, false]);
+  other.request({ kind: "recover", recoveryKey, dismiss: [issuer.key] });
+  expect(other.launch().isMember(host.key), "once the floor's author is dismissed").toBe(false);
+});
+
+test.each(["rename", "confine"] as const)("after host %s, a living host outlasts floors and its admin", (command) => {
+  const { issuer, other, living, host, passDays } = departedHost();
+  issuer.request(changesOf(living)[command]);
+  passDays(8);
+  expect([other.members.wasMember(host.key), other.members.isMember(living.key)]).toEqual([false, true]);
+  other.request({ kind: "recover", recoveryKey, dismiss: [issuer.key] });
+  expect(other.members.isMember(living.key)).toBe(true);
+});
+
+test("a successor names the absent ephemeral hosts that it adopts", () => {
+  const { issuer, member, living, together } = departedHost();
+  together([member, living]);
+  member.request({ kind: "recover", recoveryKey, dismiss: [issuer.key] });
+  expect(member.sent.at(-1)).toMatchObject({ reply: { warnings: [expect.stringContaining("time out: h4. ")] } });
+});
+
 test("a forgotten host returns with a valid token and a correct clock, but not by a replayed request", () => {
   const { issuer, host, passDays, together, deliver, dial, firstRequest } = departedHost();
   passDays(8);

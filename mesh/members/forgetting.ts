@@ -26,7 +26,7 @@ export class FloorTimer {
 }
 
 /**
- * Returns the admin's next floor, or undefined if it has no host to forget. Cost: O(the admin's statements).
+ * Returns the admin's next floor, or undefined if it has no host to forget. Cost: O(hosts).
  * @param neededByRing the hosts on which the ownership of addresses depends
  * @param seconds the current Unix time
  */
@@ -36,7 +36,7 @@ export function nextFloor(
   neededByRing: ReadonlySet<PeerKey>,
   seconds: number,
 ): FloorStatement | undefined {
-  const kept: number[] = [];
+  const kept = basesInUse(membership, admin);
   let newestForgotten: number | undefined;
   for (const { value, version } of records.inCoverGroup(admin).toSorted((a, b) => a.version - b.version)) {
     if (value.kind !== "host") continue;
@@ -46,6 +46,15 @@ export function nextFloor(
   if (newestForgotten === undefined) return undefined;
   const below = maxOf([newestForgotten + 1, ...floorsOf(records, admin).map(({ value }) => value.below)]);
   return { kind: "floor", below, kept: new Set(kept.filter((version) => version < below)) };
+}
+
+/** Returns the versions of the admin's admissions on which the renames and confinements of current members rest. */
+function basesInUse(membership: Membership, admin: PeerKey): number[] {
+  return [...membership.hosts()]
+    .flatMap((peer) => (membership.isMember(peer) ? membership.statementsAbout(peer) : []))
+    .flatMap(({ statement: { value } }) =>
+      value.basis?.author === admin && !membership.hasLostBasis(value) ? value.basis.version : [],
+    );
 }
 
 /** Whether the host departed long enough ago, and stays out of the mesh without this admin's statement. */

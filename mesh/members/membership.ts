@@ -12,7 +12,7 @@ import { maxOf } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { SignedRecord } from "../../gossip/record-set.ts";
-import { hasForgettableTerms, isForgettable } from "./floor.ts";
+import { type FloorStatement, hasForgettableTerms, isForgettable, voids } from "./floor.ts";
 import { freeName } from "./host-name.ts";
 import { ShortIds } from "./short-ids.ts";
 import {
@@ -61,6 +61,8 @@ export class Membership {
   readonly #invitations = new Map<PeerKey, InvitationsStatement>();
   /** The statements about hosts that joined with each invitation, by the invitation's key. */
   readonly #uses = new Map<PeerKey, Set<HostRecord>>();
+  /** The floors of all admins, by record id. */
+  readonly #floors = new Map<string, SignedRecord<FloorStatement>>();
   /** This field and the next three are caches, which `#index` invalidates. */
   readonly #standings = new Map<PeerKey, Standing>();
   #admins: readonly AdminRecord[] | undefined;
@@ -80,9 +82,11 @@ export class Membership {
 
   #index(record: MemberRecord, isAdded: boolean): void {
     const { author, value } = record;
-    if (value.kind === "floor") return;
     this.#open = undefined;
-    if (value.kind === "invitations") put(this.#invitations, author, isAdded && value);
+    if (value.kind === "floor") {
+      put(this.#floors, record.id, isAdded && (record as SignedRecord<FloorStatement>));
+      this.#standings.clear();
+    } else if (value.kind === "invitations") put(this.#invitations, author, isAdded && value);
     else if (value.kind === "admin") {
       put(this.#appointments, value.peer, isAdded && (record as AdminRecord));
       this.shortIds.update(value.peer, this.wasMember(value.peer));
@@ -139,7 +143,8 @@ export class Membership {
     const terms = enforceable(newestTerms(statements.map(({ statement }) => statement.value)));
     if (appointment?.value.dismissed === false)
       return { state: "admin", proof: [appointment], terms: { ...noTerms, cluster: terms.cluster } };
-    const [first] = statements.toSorted(
+    const deciding = statements.filter(({ statement }) => !this.hasLostBasis(statement.value));
+    const [first] = deciding.toSorted(
       ({ statement: a }, { statement: b }) =>
         Number(b.value.ejected) - Number(a.value.ejected) ||
         (a.value.ejected ? 0 : b.value.sequence - a.value.sequence || Number(a.value.left) - Number(b.value.left)) ||
@@ -148,12 +153,32 @@ export class Membership {
     );
     if (!first) {
       const admission = this.passwordAdmissionOf(peer);
-      return admission ? { state: "member", proof: [admission], terms: noTerms } : unknown;
+      return admission ? { state: "member", proof: [admission], terms: noTerms } : { ...unknown, terms };
     }
     const { ejected, left } = first.statement.value;
     const proof = [first.admin, first.statement];
     if (ejected) return { state: "ejected", proof, terms };
     return { state: left ? "unknown" : "member", proof, terms };
+  }
+
+  /** Whether the statement only renames or confines a host, and the admission on which it rests is void. */
+  hasLostBasis({ basis }: HostStatement): boolean {
+    if (!basis) return false;
+    if (!this.isAdmin(basis.author)) return true;
+    return [...this.#floors.values()].some(
+      ({ author, value }) => author === basis.author && voids(value, basis.version),
+    );
+  }
+
+  /**
+   * Returns the admission on which `admin` bases a rename or confinement of a member, or undefined if the mesh never
+   * forgets that admission. An admin with outdated records would otherwise readmit a forgotten host.
+   */
+  basisFor(peer: PeerKey, admin: PeerKey): HostStatement["basis"] {
+    const admissions = this.#admissionsOf(peer);
+    const source = admissions.find(({ author }) => author === admin) ?? admissions[0];
+    if (!source || source.value.basis) return source?.value.basis;
+    return isForgettable(source.value) ? { author: source.author, version: source.version } : undefined;
   }
 
   /** Whether the host has left by its own notice, and has not returned. */
@@ -178,9 +203,15 @@ export class Membership {
    * Undefined if no current admin's statement about the host is an admission.
    */
   admitterOf(peer: PeerKey): PeerKey | undefined {
+    return this.#admissionsOf(peer)[0]?.author;
+  }
+
+  /** Returns the statements that admit the host. Those of its latest return come first, and of these the oldest. */
+  #admissionsOf(peer: PeerKey): readonly HostRecord[] {
     return this.statementsAbout(peer)
-      .flatMap(({ statement }) => (statement.value.ejected || statement.value.left ? [] : statement))
-      .toSorted((a, b) => b.value.sequence - a.value.sequence || a.version - b.version)[0]?.author;
+      .map(({ statement }) => statement)
+      .filter(({ value }) => !value.ejected && !value.left && !this.hasLostBasis(value))
+      .toSorted((a, b) => b.value.sequence - a.value.sequence || a.version - b.version);
   }
 
   /** Returns the invitation and terms that the next statement about a host must repeat. */
@@ -379,7 +410,7 @@ function newestTerms(statements: readonly HostStatement[]): Terms {
 }
 
 /** Sets a map entry, or deletes it if `value` is false. */
-function put<T>(map: Map<PeerKey, T>, key: PeerKey, value: T | false): void {
+function put<Key, T>(map: Map<Key, T>, key: Key, value: T | false): void {
   if (value === false) map.delete(key);
   else map.set(key, value);
 }

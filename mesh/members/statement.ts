@@ -200,8 +200,13 @@ function fieldsOf(statement: Statement): object {
   }
   const named = { ...statement, key: keyBytes(statement.peer), name: printable(statement.name, hostNameBytesMax) };
   if (statement.kind === "admin") return named;
-  const { invitation, terms } = statement;
-  return { ...named, invitation: invitation && keyBytes(invitation), terms: termsOut(terms) };
+  const { invitation, terms, basis } = statement;
+  return {
+    ...named,
+    invitation: invitation && keyBytes(invitation),
+    terms: termsOut(terms),
+    basis: basis && { ...basis, author: keyBytes(basis.author) },
+  };
 }
 
 // Times are in seconds since 1970.
@@ -240,6 +245,8 @@ const statements = {
       left: v.boolean(),
       /** For an ephemeral host: true if no floor voids this statement (floor.ts). */
       pinned: unlessDefault(v.boolean()),
+      /** For a rename or confinement of an ephemeral host: the admission without which this statement admits nobody. */
+      basis: unlessDefault(v.object({ author: keyField, version: versionField })),
     }),
     v.transform(({ key, ...others }) => ({ peer: key, ...others })),
   ),

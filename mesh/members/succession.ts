@@ -4,6 +4,7 @@
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import { abridged } from "../../base/lists.ts";
+import { hasForgettableTerms } from "./floor.ts";
 import type { Membership } from "./membership.ts";
 import { admissionOf, type HostStatement, isAboutHost, isDeferred, statementsMax } from "./statement.ts";
 
@@ -42,6 +43,7 @@ export function successionOf(
     const grace = isDoubtful ? releaseSeconds : statement.releaseSeconds;
     repeated.push({
       ...statement,
+      basis: undefined,
       releaseSeconds: grace,
       ...membership.originOf(peer),
       ...membership.namingOf(peer),
@@ -52,7 +54,7 @@ export function successionOf(
 }
 
 /**
- * Returns ejections for the dismissed admins that no current admin has admitted. They must be signed under a
+ * Returns ejections for the known hosts without a valid admission, such as dismissed admins. They must be signed under a
  * new recovery key, or these hosts' address records would become invalid: hosts accept address records only from keys
  * about which an admin has signed a statement.
  */
@@ -61,6 +63,7 @@ export function formerMembersOf(membership: Membership, seconds: number): readon
     .filter((peer) => membership.standingOf(peer).proof.length === 0)
     .map((peer) => ({
       ...admissionOf({ peer, name: membership.nameOf(peer) }, seconds),
+      ...membership.originOf(peer),
       ejected: true,
       releaseSeconds,
     }));
@@ -145,4 +148,18 @@ export function lossWarnings(omitted: readonly HostStatement[], after: Membershi
       "They need a token to join again. If weave status ipam still shows addresses of one, reclaim them with weave host rm",
     ),
   ].flat();
+}
+
+/**
+ * Names the absent ephemeral hosts that the successor has adopted. It cannot tell whether they are merely cut off, or
+ * have departed without its knowledge.
+ */
+export function absenceWarnings(after: Membership, { present }: Succession): readonly string[] {
+  const names = [...after.hosts().difference(present)]
+    .filter((peer) => after.isMember(peer) && hasForgettableTerms(after.standingOf(peer)))
+    .map((peer) => after.nameOf(peer));
+  if (names.length === 0) return [];
+  return [
+    `these ephemeral hosts are unreachable, and stay members until they time out: ${abridged(names, namesShown)}. If this host was offline, they may have left long ago. Remove those with weave host rm`,
+  ];
 }
