@@ -224,7 +224,7 @@ export class Publisher {
 
   /** Chooses the containers again, and updates the kernel. `networkRevision` changes with the host's network. */
   async #apply(networkRevision: number): Promise<void> {
-    const { ingress, kernel, networks, platform, mtu } = this.#deps;
+    const { kernel, networks, platform, mtu } = this.#deps;
     // Most hosts publish nothing, and every change of a container causes a run.
     if (this.#applied === this.all && this.all.length === 0) return;
     if (this.all.length > 0) this.#ipv6Obstacle = await platform.ipv6Obstacle(mtu);
@@ -232,6 +232,9 @@ export class Publisher {
     const all = this.all;
     const served = [...all, ...this.#served.filter((old) => !all.some((now) => isSameJson(old, now)))];
     this.#served = served;
+    // The kernel refuses the uplinks' routes to an IPv6 target until its bridge has IPv6.
+    const prepared = bridgesOf(this.#applied ?? []).IPv6;
+    if (bridgesOf(all).IPv6.some((bridge) => !prepared.includes(bridge))) await this.#prepareBridges(served);
     // A failure on a secondary uplink is thrown last, so that the ports still work on the first uplink.
     const routed = targetsOf(all.length > 0 ? served : []);
     const uplinkFailure = await this.#uplinks.update(routed, networkRevision).catch((error: Error) => error);
@@ -241,15 +244,21 @@ export class Publisher {
     await networks.allowBetween(publishedConnections(all, clients));
     const ended = served.filter((old) => !all.some((now) => this.#mayStay(old, now)));
     if (served.length > 0 && (all !== this.#applied || ended.length > 0)) {
-      ingress.published.set(bridgesOf(all));
-      await ingress.apply();
-      await kernel.set("next hops of published ports", this.#nextHops(all));
+      await this.#prepareBridges(all);
       await this.#deps.assureForwarding();
       await this.#forgetFlows(ended);
     }
     this.#served = served.filter((publication) => !ended.includes(publication));
     if (uplinkFailure instanceof Error) throw uplinkFailure;
     this.#applied = all;
+  }
+
+  /** Guards the targets' bridges, and then gives this host its IPv6 addresses on them. */
+  async #prepareBridges(publications: readonly Publication[]): Promise<void> {
+    const { ingress, kernel } = this.#deps;
+    ingress.published.set(bridgesOf(publications));
+    await ingress.apply();
+    await kernel.set("next hops of published ports", this.#nextHops(publications));
   }
 
   /**

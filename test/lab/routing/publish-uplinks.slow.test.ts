@@ -95,6 +95,10 @@ beforeAll(async () => {
 });
 afterAll(() => cloud[Symbol.asyncDispose]());
 
+test("the first IPv6 target causes no failure, although the bridge had no IPv6 before", async () => {
+  expect(await sh("h1", "weave logs")).not.toMatch(/ports of weave publish/);
+});
+
 test("both addresses answer without a routing rule", async () => {
   await soon(failures).toEqual([]);
 });
