@@ -84,7 +84,7 @@ export const harmlessCpp: Readonly<Record<string, Readonly<Record<string, string
     "receiveHop: !isRelayedHeartbeat(content, length) -> true": pathChoice,
     "receiveHop: !isRelayedHeartbeat(content, length) -> false": pathChoice,
     "receiveFlood: hops == nullptr -> true": floodRate,
-    "receiveFlood: !peer->floodLimit.admits(sourceMacOf(content, length), length, copies,… -> false": floodRate,
+    "receiveFlood: !state.limit.admits(sourceMacOf(content, length), length, copies, floo… -> false": floodRate,
   },
   "datapath/native/paths/relay.cc": {
     "forward: hop == nullptr -> false": pathChoice,
