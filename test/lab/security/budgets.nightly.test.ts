@@ -5,37 +5,41 @@
 import { execPath } from "node:process";
 import { fileURLToPath } from "node:url";
 import { beforeAll, expect, test } from "vitest";
-import { meshLab, until } from "../support/mesh-lab.ts";
+import { containerLab } from "../support/container-lab.ts";
+import { until } from "../support/mesh-lab.ts";
 import { stopPings } from "../support/traffic/ping-stream.ts";
 
 const [home, office] = ["h1", "h2"];
 const attackers = { container: "h3", signatures: "h4", flood: "h5" };
-const lab = meshLab({ hosts: 5, bare: {} });
+const lab = containerLab({ hosts: 5, bare: {} });
 const program = fileURLToPath(new URL("../support/attacks/budget-program.ts", import.meta.url));
-const sh = (host: string, script: string) => lab.ok(host, "sh", "-ec", script);
+const { sh } = lab;
 /** One query, with the timeout of glibc's resolver and without a retry. */
-const lookUp = (from: string) => `ip netns exec ${from} dig +short +time=5 +tries=1 @169.254.67.83 db`;
+const lookUp = (from: string) => `nsenter --net=${from} dig +short +time=5 +tries=1 @169.254.67.83 db`;
 const overBudgetOn = async (host: string) => (await lab.client(host).call("GET /v1/status")).gossip.overBudget;
 let db: string;
+/** The paths of the two containers' network namespaces. */
+const paths = { db: "", site: "" };
 
 async function join(host: string, flags = ""): Promise<void> {
   await sh(host, /weave join \S+/.exec(await sh(home, `weave invite ${flags}`))?.[0] ?? "false");
 }
 
 beforeAll(async () => {
-  await sh(home, "weave launch; weave network create back; ip netns add db; weave attach --network back db");
+  await sh(home, "weave launch; weave network create back");
+  paths.db = (await lab.attach(home, "--network back --name db")).path;
   await join(office);
   await lab.settled(home, office);
-  await sh(office, "ip netns add site; weave attach --network back site");
-  db = (await sh(office, lookUp("site"))).trim();
-  await sh(office, `ip netns exec site ping -c1 -w30 ${db}`);
+  paths.site = (await lab.attach(office, "--network back")).path;
+  db = (await sh(office, lookUp(paths.site))).trim();
+  await sh(office, `nsenter --net=${paths.site} ping -c1 -w30 ${db}`);
 });
 
 test.for(Object.entries(attackers))("a private network loses nothing during the attack %s", async ([attack, host]) => {
   await join(host, "--network weave");
   await sh(host, "weave stop");
-  const ping = lab.start(office, "ip", "netns", "exec", "site", "ping", "-D", "-n", "-i", "0.05", db);
-  const queries = Object.entries({ [home]: "db", [office]: "site" }).map(([on, from]) =>
+  const ping = lab.start(office, "nsenter", `--net=${paths.site}`, "ping", "-D", "-n", "-i", "0.05", db);
+  const queries = Object.entries({ [home]: paths.db, [office]: paths.site }).map(([on, from]) =>
     lab.start(on, "sh", "-c", `while :; do echo "$(${lookUp(from)})"; sleep 0.2; done`),
   );
   await Promise.all([ping, ...queries].map((started) => started.printed(db)));
