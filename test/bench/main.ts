@@ -24,6 +24,8 @@ import { measurePolicy, policyText } from "./policy/report.ts";
 import { say } from "./progress.ts";
 import { reportText } from "./report.ts";
 import { playRounds } from "./rounds.ts";
+import { playSituation, situationText } from "./router-cost/rounds.ts";
+import { costSituations } from "./router-cost/situations.ts";
 import { nameBefore, type Row } from "./row.ts";
 import { rows } from "./rows.ts";
 import { measureServerOff, networks, serverOffText } from "./server-off.ts";
@@ -40,6 +42,7 @@ interface Options {
   readonly columns?: readonly Column[];
   readonly keep?: true;
   readonly lab?: string;
+  readonly routerCost?: true | readonly string[];
   readonly badLink?: true | readonly string[];
   readonly firstConnection?: true | readonly number[];
   readonly policy?: true;
@@ -90,7 +93,7 @@ const program = new Command("test/bench/run")
     someOf("row", namesOf(rows)),
   )
   .option("--figures <names>", "only these figures, separated by commas", someOf("figure", Object.keys(figures)))
-  .option("--against <commit|folder>", "measure our rows also at this commit, or in this clone")
+  .option("--against <commit|folder>", "measure our rows also at this commit, or in this clone or package")
   .option("--seconds <n>", "of each figure that takes time", whole, 5)
   .option("--rounds <n>", "each takes every row once, in another order", whole, 5)
   .option("--json <file>", "write all readings there too")
@@ -106,6 +109,14 @@ const program = new Command("test/bench/run")
   .option("--columns <names>", "with --host-cost: measure only these columns", someOf("column", Object.keys(columns)))
   .option("--keep", "with --host-cost: keep the lab up until a signal comes, and print commands for profiling")
   .addOption(new Option("--lab <name>", "with --host-cost: measure in the lab that --keep keeps up").conflicts("keep"))
+  .addOption(
+    new Option(
+      "--router-cost [names]",
+      "instead: measure what these situations cost a packaged router, in 3 rounds by default",
+    )
+      .argParser(someOf("situation", namesOf(costSituations)))
+      .implies({ rounds: 3 }),
+  )
   .option(
     "--bad-link [names]",
     "instead: measure these situations on bad links, separated by commas; all of them take an hour",
@@ -157,6 +168,7 @@ const program = new Command("test/bench/run")
     "after",
     `\nColumns of --host-cost:\n${listNamed(Object.entries(columns).map(([name, { what }]) => ({ name, what })))}`,
   )
+  .addHelpText("after", `\nSituations of --router-cost:\n${listNamed(costSituations)}`)
   .addHelpText("after", `\nSituations of --bad-link:\n${listNamed(situations)}`)
   .addHelpText("after", `\nScenarios of --paths:\n${listNamed(scenarios)}`)
   .addHelpText("after", `\nFigures:\n${list(figures)}`)
@@ -187,6 +199,7 @@ async function main(): Promise<number> {
     program.error("error: --columns, --keep and --lab need --host-cost");
   if (options.paths !== undefined) return comparePaths(options);
   if (options.networks !== undefined) program.error("error: --networks needs --paths");
+  if (options.routerCost !== undefined) return measureRouters(options);
   if (options.badLink !== undefined) return measureBadLinks(options);
   if (options.firstConnection !== undefined) return measureStarts(options);
   if (options.agedJoin !== undefined) return measureJoins(options, options.agedJoin);
@@ -206,12 +219,11 @@ async function main(): Promise<number> {
 async function chooseRows({ only, against, table }: Options): Promise<readonly Row[]> {
   const chosen = rows.filter(({ name }) => only?.includes(name) ?? true);
   let current = chosen;
-  let before = against === undefined ? undefined : await programOf(against);
+  const before = against === undefined ? undefined : await (table === true ? packageOf : programOf)(against);
   if (table === true) {
     say("building the package's files");
     const packaged = await installPackaged();
     current = chosen.map((row) => row.withProgram?.(packaged) ?? row);
-    before &&= await installPackaged(dirname(before));
   }
   const older = chosen.flatMap((row) =>
     before === undefined || row.withProgram === undefined
@@ -227,6 +239,13 @@ async function programOf(version: string): Promise<string> {
   return existsSync(program) ? program : await installCommit(version);
 }
 
+/** The packaged `weave` of a clone or of a commit. A directory that already holds a package is used as it is. */
+async function packageOf(version: string): Promise<string> {
+  const program = await programOf(version);
+  const directory = dirname(program);
+  return existsSync(resolve(directory, "weave-cli/main.js")) ? program : await installPackaged(directory);
+}
+
 async function compareWithDocker(options: Options): Promise<number> {
   const { hostCost: wanted = true, columns: measured = Object.keys(columns) as Column[], rounds, lab } = options;
   const signal = interruption();
@@ -240,6 +259,26 @@ async function compareWithDocker(options: Options): Promise<number> {
     status = Number(results.some(({ problem }) => problem !== undefined));
   });
   return status;
+}
+
+async function measureRouters(options: Options): Promise<number> {
+  const { routerCost: wanted = true, against, rounds } = options;
+  say("building the package's files");
+  const now = await installPackaged();
+  const before = against === undefined ? undefined : await packageOf(against);
+  const signal = interruption();
+  process.stdout.write(`${machineText}; ${rounds} rounds\n`);
+  const results = [];
+  for (const situation of costSituations.filter(({ name }) => wanted === true || wanted.includes(name))) {
+    const readings = await playSituation(situation, { now, before }, rounds, signal).catch((error: unknown) => {
+      if (!signal.aborted) throw error;
+    });
+    if (readings === undefined || signal.aborted) return 130;
+    process.stdout.write(`\n${situationText(situation, readings)}\n`);
+    results.push({ name: situation.name, ...readings });
+  }
+  save(options, { rounds, results });
+  return 0;
 }
 
 /** Prints each situation as soon as it is measured, because all of them take an hour. */

@@ -1,0 +1,4 @@
+/** The situations of `--router-cost`, in the order of the report. */
+import type { Situation } from "./situation.ts";
+
+export const costSituations: readonly Situation[] = [];
