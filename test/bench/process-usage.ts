@@ -1,5 +1,5 @@
 /** Reads the usage of processes and of the machine from /proc (proc(5)). */
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 
 /** The kernel's USER_HZ. */
 const ticksPerSecond = 100;
@@ -30,4 +30,43 @@ export function megabytesOf(pids: readonly number[], kind: "Rss" | "Anonymous"):
 export function busySeconds(): number {
   const [, user, nice, system, , , interrupts, softInterrupts] = readFileSync("/proc/stat", "utf8").split(/ +/);
   return sum([user, nice, system, interrupts, softInterrupts]) / ticksPerSecond;
+}
+
+/** The file `name` of each thread that is running now. */
+function readThreadFiles(pids: readonly number[], name: string): string[] {
+  return pids.flatMap((pid) =>
+    readdirSync(`/proc/${pid}/task`).flatMap((thread) => {
+      try {
+        return [readFileSync(`/proc/${pid}/task/${thread}/${name}`, "utf8")];
+      } catch {
+        return []; // The thread has just exited.
+      }
+    }),
+  );
+}
+
+const fieldOf = (text: string, name: string) => Number(new RegExp(`^${name}:\\s+(\\d+)`, "m").exec(text)?.[1]);
+
+/** The CPU time of all running threads. It is more precise than `cpuSecondsOf`, but omits child processes and threads that have exited. */
+export function cpuNanosecondsOf(pids: readonly number[]): number {
+  return sum(readThreadFiles(pids, "schedstat").map((text) => text.split(" ")[0]));
+}
+
+/** How often the running threads have gone to sleep and woken up again (voluntary context switches). */
+export function wakeUpsOf(pids: readonly number[]): number {
+  return sum(readThreadFiles(pids, "status").map((text) => fieldOf(text, "voluntary_ctxt_switches")));
+}
+
+/** The bytes that the processes have caused to be written to disk, in whole pages. Writes to a tmpfs do not count. */
+export function writtenBytesOf(pids: readonly number[]): number {
+  return sum(pids.map((pid) => fieldOf(readFileSync(`/proc/${pid}/io`, "utf8"), "write_bytes")));
+}
+
+/** The byte counters of an interface in the network namespace of the process `pid`. */
+export function interfaceBytesOf(pid: number, name: string): { received: number; sent: number } {
+  const lines = readFileSync(`/proc/${pid}/net/dev`, "utf8").split("\n");
+  const line = lines.find((one) => one.trimStart().startsWith(`${name}:`));
+  if (line === undefined) throw new Error(`process ${pid} has no interface named ${name}`);
+  const counters = line.trim().split(/[:\s]+/);
+  return { received: Number(counters[1]), sent: Number(counters[9]) };
 }
