@@ -47,6 +47,11 @@ export interface DurableWrite {
    * memory, and does not hold back later outputs.
    */
   readonly mayWait?: true;
+  /**
+   * Set if the value is such a copy and restricts nothing, so that a power cut may lose its last 30 s of changes. It
+   * implies `mayWait`, and later outputs never wait for it (router/state/write-cache.ts).
+   */
+  readonly isCache?: true;
 }
 
 /** The state that a machine persisted earlier. It is read once, at construction. */

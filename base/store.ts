@@ -115,8 +115,8 @@ export class SqliteStore implements DurableState {
   write(writes: readonly DurableWrite[]): void {
     this.#assertOpen();
     for (const write of writes) {
-      const cancelsWaiting = this.#waiting.delete(write.key) && !write.value && !this.get(write.key);
-      if (write.mayWait && !cancelsWaiting) this.#waiting.set(write.key, write);
+      this.#waiting.delete(write.key);
+      if (write.mayWait && (write.value || this.get(write.key))) this.#waiting.set(write.key, write);
     }
     const urgent = writes.filter(({ mayWait }) => !mayWait);
     const all = [...urgent, ...this.#waiting.values()];

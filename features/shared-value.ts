@@ -43,6 +43,11 @@ interface Declaration<Name, Value> {
     before: NoInfer<Value> | undefined,
     others: readonly NoInfer<Value>[],
   ): number;
+  /**
+   * Set this for a value that changes often and restricts nothing. Other hosts then write it to disk up to 30 s late
+   * (docs/design/router.md#delayed-writes).
+   */
+  readonly isCache?: true;
   /** Set this if writing or withdrawing the value can restrict access. Admins then check that hosts enforce it. */
   readonly restricts?: RestrictionKind;
   /**

@@ -78,6 +78,8 @@ export interface SharedValuesDeps {
   readonly validate?: ((name: string, value: Uint8Array) => void) | undefined;
   /** Whether a name is of a kind that this release does not know. Absent: every kind is known. */
   readonly isUnknown?: ((name: string) => boolean) | undefined;
+  /** Whether other hosts' values of this name are only cached (`DurableWrite.isCache`). Absent: none are. */
+  readonly isCache?: ((name: string) => boolean) | undefined;
   /** Returns how many items readers index after a change. `stored` has the author's values, if it is confined. */
   readonly itemsOf?: ((change: Named, stored: readonly Named[]) => number) | undefined;
   /** Decides who may write what. If absent, every host may write every name that does not belong to another host. */
@@ -155,6 +157,7 @@ interface Stored extends Named {
 export class SharedValues implements SharedValuesView, Machine<SharedValuesInput, SharedValuesOutput, RecordSetStatus> {
   readonly #self: PeerKey;
   readonly #authors: Authors | undefined;
+  readonly #isCache: SharedValuesDeps["isCache"];
   readonly #set: RecordSet<Stored>;
   /** For each name, the record of each author that wrote it, newest last. */
   readonly #byName = new Map<string, readonly SignedRecord<Stored>[]>();
@@ -171,9 +174,13 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
   readonly #void = new Set<string>();
   #isFenced = false;
 
-  constructor({ crypto, durable, validate, isUnknown, itemsOf, authors }: SharedValuesDeps, identity: Identity) {
+  constructor(
+    { crypto, durable, validate, isUnknown, isCache, itemsOf, authors }: SharedValuesDeps,
+    identity: Identity,
+  ) {
     this.#self = identity.key;
     this.#authors = authors;
+    this.#isCache = isCache;
     const kind: RecordKind<Stored> = {
       name: valuesDomain.kind,
       read: readNamed,
@@ -217,7 +224,12 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
       case "merge": {
         const changes = this.#set.merge(this.#isFenced ? this.#withoutOwn(input.payload) : input.payload);
         const displaced = this.#displacedByForgotten(changes);
-        const writes = changes.writes.map((write) => ({ ...write, mayWait: true }) as const);
+        const isCache = [...changes.added, ...changes.removed].every(
+          ({ author, value }) => author !== this.#self && this.#isCache?.(value.name),
+        );
+        const writes = changes.writes.map(
+          (write) => ({ ...write, mayWait: true, ...(isCache && { isCache }) }) as const,
+        );
         return [...this.#changed({ ...changes, writes }), ...displaced.flatMap(({ value }) => this.#shareAgain(value))];
       }
       case "fenced":

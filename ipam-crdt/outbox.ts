@@ -20,14 +20,14 @@ const recordsPerDelta = 256;
 export class Outbox {
   /** How long any host may take to answer a message, as of this step. It is added to timeouts. */
   roundTripMs: Millis = 0;
-  #writes = new Map<string, Uint8Array | undefined>();
+  #writes = new Map<string, DurableWrite>();
   #records = new Map<string, RingRecord>();
   #rest: IpamOutput[] = [];
   /** The owners of addresses at the end of the last step, to detect a change. */
   #addressOwners: AddressOwners | undefined;
 
-  persist(key: string, value: Uint8Array | undefined): void {
-    this.#writes.set(key, value);
+  persist(key: string, value: Uint8Array | undefined, isCache = false): void {
+    this.#writes.set(key, { key, value, ...(isCache && { isCache }) });
   }
 
   /** Queues records of this host for broadcast. Of several records with one key, only the last is sent. */
@@ -53,7 +53,7 @@ export class Outbox {
 
   /** Returns and clears the outputs of the step, in the order in which they must be carried out. */
   flush(ring: Ring | undefined): readonly IpamOutput[] {
-    const writes: DurableWrite[] = [...this.#writes].map(([key, value]) => ({ key, value }));
+    const writes = [...this.#writes.values()];
     const outputs: IpamOutput[] = writes.length > 0 ? [{ kind: "persist", writes }] : [];
     if (ring && this.#records.size > 0) {
       const { meshId, bytes: genesis } = ring.genesis;

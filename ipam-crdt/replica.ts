@@ -7,6 +7,7 @@ import type { Cidr } from "../base/address.ts";
 import { assert } from "../base/assert.ts";
 import { bytesEqual } from "../base/bytes.ts";
 import type { PeerKey } from "../base/host-id.ts";
+import { areSameItems } from "../base/lists.ts";
 import type { DurableState } from "../base/machine.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
@@ -262,8 +263,11 @@ export class Replica {
     return replacesToken || sizeOf([rangeOf(prefix)]) * largeBlocksMax >= sizeOf([genesis.range]);
   }
 
-  #persist({ writes }: RecordChanges<RingContent>): void {
-    for (const { key, value } of writes) this.#outbox.persist(key, value);
+  #persist({ added, removed, writes }: RecordChanges<RingContent>): void {
+    const isCache =
+      added.length === removed.length &&
+      added.every((record, at) => record.author !== this.identity.key && differsOnlyInBlocks(record, removed[at]));
+    for (const { key, value } of writes) this.#outbox.persist(key, value, isCache);
     const records = this.ring?.records.size ?? 0;
     if (this.#wasCrowded || records < crowdedRecords) return;
     this.#wasCrowded = true;
@@ -316,4 +320,18 @@ export class Replica {
   refused(): readonly RefusedRecord[] {
     return this.#refused;
   }
+}
+
+/**
+ * Whether both are usage records of one host that differ only in the addresses that its containers have. The rest must
+ * be durable: floating addresses decide who may use an address, and the record's existence shows that its host has run.
+ */
+function differsOnlyInBlocks(newer: RingRecord, older: RingRecord | undefined): boolean {
+  if (newer.value.kind !== "usage" || older?.value.kind !== "usage") return false;
+  return (
+    newer.author === older.author &&
+    newer.epoch === older.epoch &&
+    areSameItems(newer.value.floating, older.value.floating) &&
+    areSameItems(newer.value.borrowed, older.value.borrowed)
+  );
 }

@@ -33,6 +33,7 @@ import { decodeTopologyDelta } from "./wire.ts";
 export const rememberedPrefix = "mesh/peer/";
 /** Paces the derivation of routes and view. */
 const derivePacing = { leastMs: 50, mostMs: 200, mostPerPeerMs: 2 };
+/** The store adds its own delay (router/state/write-cache.ts). */
 const rememberMs = 5_000;
 /** Bounds of the delay before we announce a new neighbour that was unreachable until now. */
 const tellWithinMostMs = 500;
@@ -423,7 +424,7 @@ export class KnownMesh {
     for (const key of this.#remembered.keys())
       if (!this.reaches(key)) {
         this.#remembered.delete(key);
-        writes.push({ key: rememberedPrefix + key, value: undefined, mayWait: true });
+        writes.push({ key: rememberedPrefix + key, value: undefined, isCache: true });
       }
     for (const key of this.#routes.reachable()) {
       const record = this.topology.records.get(key);
@@ -431,7 +432,7 @@ export class KnownMesh {
       const known = this.#remembered.get(key);
       if (known?.bytes === record.bytes || (!known && this.#remembered.size >= peersMax)) continue;
       this.#remembered.set(key, record);
-      writes.push({ key: rememberedPrefix + key, value: record.bytes, mayWait: true });
+      writes.push({ key: rememberedPrefix + key, value: record.bytes, isCache: true });
     }
     if (writes.length > 0) this.#deps.emit({ kind: "persist", writes });
   }

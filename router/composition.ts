@@ -25,6 +25,7 @@ import { type Features, featuresOf } from "./features.ts";
 import { changeKinds, MeshChanges } from "./mesh-changes.ts";
 import type { Platform } from "./platform.ts";
 import type { FullDisk } from "./state/full-disk.ts";
+import type { WriteCache } from "./state/write-cache.ts";
 
 interface CompositionParts {
   readonly config: RouterConfig;
@@ -34,6 +35,7 @@ interface CompositionParts {
   readonly kernel: Kernel & Activity;
   readonly disk: Pick<FullDisk, "store" | "assertRoom">;
   readonly store: Pick<SqliteStore, "hasWaitingWrites">;
+  readonly cache: Pick<WriteCache, "flush">;
   readonly clock: Clock;
   readonly report: (event: EventOutput) => void;
   readonly platform: Platform;
@@ -98,8 +100,8 @@ export class Composition {
 
   /** Creates the features of features.ts. Call it once. */
   createFeatures(context: ReturnType<Composition["contextOf"]>): Features {
-    const { config, paths, core, drive, store, platform } = this.#parts;
-    const barrier = barrierFeature(context, { core, drive, store });
+    const { config, paths, core, drive, store, cache, platform } = this.#parts;
+    const barrier = barrierFeature(context, { core, drive, store, cache });
     const features = featuresOf(context, { config, paths, drive, questions: barrier }, platform);
     this.#created = { features: features.list, barrier };
     return features;

@@ -35,7 +35,7 @@ export interface DriveDeps {
   now(): Millis;
   /**
    * Writes to the store, and returns when the data is on disk. An exception ends the router, because no output may
-   * leave the host before the data behind it is durable.
+   * leave the host before the data behind it is durable. Only writes with `isCache` may be delayed.
    */
   persist(writes: PersistOutput["writes"]): void;
   /** Called after each step with the time for which the step and its outputs blocked the process. */

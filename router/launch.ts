@@ -9,7 +9,7 @@
  * A failure at any point ends the launch with its reason.
  */
 
-import { mkdirSync } from "node:fs";
+import { existsSync, mkdirSync } from "node:fs";
 import { defaultPort } from "../api/defaults.ts";
 import { assertUnanswered } from "../api/server/http.ts";
 import { parseTarget } from "../base/dial-target.ts";
@@ -69,10 +69,12 @@ import { type Ends, endsOf } from "./process/shutdown.ts";
 import { watchStalls } from "./process/stalls.ts";
 import { Servers } from "./servers.ts";
 import { FullDisk } from "./state/full-disk.ts";
+import { JournalFile } from "./state/journal-file.ts";
 import { assertSameRole, recordRole, roleOf } from "./state/role.ts";
 import { announceStep } from "./state/run-directory.ts";
 import { openStateDirectory, readHardwareFacts } from "./state/state-dir.ts";
 import { copyValues, exchangeValues, valueFilesIn } from "./state/value-copies.ts";
+import { WriteCache } from "./state/write-cache.ts";
 
 interface LaunchParts extends Surroundings {
   /** Ends the process, after everything is closed. */
@@ -105,11 +107,17 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     role: roleOf(config),
     seed: config.preparedAdmin?.seed,
   });
+  const isStoreNew = !existsSync(state.store);
   const store = SqliteStore.open(state.store);
   const identity = identityOf(realCrypto, state.identitySeed);
   const { key, id } = identity;
   storePreparedMesh(config, store, key);
   const copies = valueFilesIn(`${paths.values}/${key}`);
+  const clock = systemClock;
+  const journal = new JournalFile(`${paths.values}/${key}.journal`);
+  // The journal of a deleted store may hold the records of another mesh.
+  if (isStoreNew) journal.clear();
+  const cache = new WriteCache(store, journal, clock);
   exchangeValues(store, copies);
   const targets = [...hostsIn(config.targets), ...(config.proxy ? [config.proxy.server.host] : [])];
   const devices = await underlayDevices(targets);
@@ -130,7 +138,6 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const { members, mesh, ipam, survey, datapath } = core.machines;
   assertRoutingChosen(config, ipam.status());
 
-  const clock = systemClock;
   const report = (output: EventOutput) => log.event(clock.now(), output);
   const kernel = Reconciler.real();
   kernel.start(report);
@@ -150,7 +157,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   const driver = new Drive(core, {
     now: () => clock.now(),
     persist: (writes) => {
-      store.write(writes);
+      cache.write(writes);
       copyValues(writes, copies);
     },
     took: (ms) => stalls.took(ms),
@@ -166,6 +173,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     kernel,
     disk,
     store,
+    cache,
     clock,
     report,
     platform: realPlatform,
@@ -345,6 +353,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
       closeState: async (isFinal) => {
         composition.close(isFinal);
         const written = kernel.close();
+        cache.flush();
         store.close();
         // The lock is held until the writes have finished, so that the next router does not write at the same time.
         await written;

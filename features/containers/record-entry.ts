@@ -206,6 +206,7 @@ export const recordPages = new SharedValue({
   name: "KEY/endpoints/NUMBER",
   schema: validItems<RecordEntry>(Entry, entriesOfPageMax),
   toJson: (page) => (page.length === 0 ? undefined : page),
+  isCache: true,
   itemsOf: (after, before, others) => itemsOfChange(after ?? [], before ?? [], others.flat()),
   isWithin: (page, networks) => page.every(({ network }) => grantsNetwork(networks, network)),
 });

@@ -38,5 +38,6 @@ export const memberships = new SharedValue({
   ),
   // Sorted, so that the same groups give the same bytes.
   toJson: (networks) => ({ networks: networks.toSorted((a, b) => a.network - b.network) }),
+  isCache: true,
   isWithin: (networks, granted) => networks.every(({ network }) => grantsNetwork(granted, network)),
 });

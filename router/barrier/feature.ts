@@ -5,6 +5,7 @@ import type { MeshQuestions } from "../../features/enforcement/deps.ts";
 import type { Feature, FeatureContext } from "../../features/feature.ts";
 import type { RouterCore } from "../core.ts";
 import type { Drive } from "../drive.ts";
+import type { WriteCache } from "../state/write-cache.ts";
 import { MeshBarrier } from "./mesh-barrier.ts";
 import { OwnAnswers } from "./own-answers.ts";
 import { RecordVersions } from "./record-versions.ts";
@@ -30,10 +31,11 @@ interface Parts {
   readonly core: RouterCore;
   readonly drive: Pick<Drive<unknown>, "on" | "feed">;
   readonly store: Pick<SqliteStore, "hasWaitingWrites">;
+  readonly cache: Pick<WriteCache, "flush">;
 }
 
 /** Creates the barrier's feature. It must begin last, because this host counts as pending until then. */
-export function barrierFeature(context: Context, { core, drive, store }: Parts): Feature & MeshQuestions {
+export function barrierFeature(context: Context, { core, drive, store, cache }: Parts): Feature & MeshQuestions {
   const { barrier } = context;
   const begun = Promise.withResolvers<void>();
   let starting: Promise<void> | undefined = begun.promise;
@@ -44,7 +46,11 @@ export function barrierFeature(context: Context, { core, drive, store }: Parts):
     get problem() {
       return store.hasWaitingWrites ? "the disk is full, so records of other hosts are only in memory" : undefined;
     },
-    pending: () => undefined,
+    pending() {
+      // The barrier skips the cache's delay like any other pause, so "applied" means "on disk" for every record.
+      cache.flush();
+      return undefined;
+    },
   });
 
   const versions = new RecordVersions(core.machines);

@@ -118,6 +118,7 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions) {
       durable,
       validate: deps.validateValue,
       isUnknown: (name) => deps.kindOf !== undefined && deps.kindOf(name) === undefined,
+      isCache: (name) => deps.kindOf?.(name)?.declaration.isCache === true,
       itemsOf: (change, stored) => deps.kindOf?.(change.name)?.itemsIn(change, stored) ?? 0,
       authors: { ...authorsOf(members), confinementOf: confinements(members, deps) },
     },

@@ -34,7 +34,13 @@ export interface RouterDeps {
    */
   readonly isWithinNetworks?: (networks: readonly GrantedNetwork[], name: string, value: Uint8Array) => boolean;
   /** Returns undefined for a shared value whose kind this release does not know. If absent, all kinds are known. */
-  readonly kindOf?: (name: string) => { itemsIn(change: Named, stored: readonly Named[]): number } | undefined;
+  readonly kindOf?: (name: string) => ValueKind | undefined;
+}
+
+/** The part of `SharedValue` (features/shared-value.ts) that the core needs. */
+interface ValueKind {
+  readonly declaration: { readonly isCache?: true };
+  itemsIn(change: Named, stored: readonly Named[]): number;
 }
 
 /** The options of all machines, without those that `core-machines.ts` derives. Defaults live in `config.ts`. */

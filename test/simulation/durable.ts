@@ -4,24 +4,60 @@
  * transactional, so a torn last write means that the batch is missing). Values are kept by reference, because they are
  * never changed. The gate releases outputs in order and stops at a `persist` until its batch is synced: outputs behind
  * it have not left the host when it crashes.
+ *
+ * A router's batches pass through the product's `WriteCache`. Its journal outlives the router, but not a power cut.
  */
 import type { DurableState, DurableWrite, PersistOutput } from "../../base/machine.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
 import type { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
+import { type Journal, WriteCache } from "../../router/state/write-cache.ts";
 
 export class Disk implements DurableState {
   #synced = new Map<string, Uint8Array>();
   #pending: (readonly DurableWrite[])[] = [];
-  /** Sees each write that becomes durable, and returns it. */
-  keep: (write: DurableWrite) => DurableWrite = (write) => write;
+  /** The latest delayed write of each key. */
+  readonly #journal = new Map<string, DurableWrite>();
+  /** The cache of the running router. Without one, no write is delayed. */
+  #cache: WriteCache | undefined;
+  /** The number of transactions so far. */
+  commits = 0;
+  /** Sees each write that a crash of the router can no longer lose. */
+  keep: (write: DurableWrite) => void = () => {};
 
+  /** Returns the value that the next router would find after a crash without a power cut. */
   get(key: string): Uint8Array | undefined {
-    return this.#synced.get(key);
+    return this.#journal.has(key) ? this.#journal.get(key)?.value : this.#synced.get(key);
   }
 
   keys(prefix: string): readonly string[] {
-    return [...this.#synced.keys()].filter((key) => key.startsWith(prefix)).sort();
+    const keys = new Set([...this.#synced.keys(), ...this.#journal.keys()].filter((key) => key.startsWith(prefix)));
+    return [...keys].filter((key) => this.get(key) !== undefined).sort();
+  }
+
+  /** A router starts, and delays its cached writes until it ends. */
+  open(time: EventQueue): void {
+    const journal: Journal = {
+      read: () => [...this.#journal.values()],
+      append: (writes) => {
+        for (const write of writes) this.#journal.set(write.key, write);
+        return true;
+      },
+      clear: () => this.#journal.clear(),
+    };
+    const after = (ms: Millis, run: () => void) => {
+      let isCancelled = false;
+      time.after(ms, () => void (!isCancelled && this.#cache === cache && run()));
+      return () => {
+        isCancelled = true;
+      };
+    };
+    const cache: WriteCache = new WriteCache({ write: (writes) => this.#commit(writes) }, journal, { after });
+    this.#cache = cache;
+  }
+
+  flush(): void {
+    this.#cache?.flush();
   }
 
   write(batch: readonly DurableWrite[]): void {
@@ -30,7 +66,8 @@ export class Disk implements DurableState {
 
   /** Makes the batch durable at once, as the features' writes are. */
   writeNow(batch: readonly DurableWrite[]): void {
-    this.#apply(batch);
+    for (const write of batch) this.keep(write);
+    this.#commit(batch);
   }
 
   /** The oldest pending batch is durable from now on. */
@@ -44,9 +81,15 @@ export class Disk implements DurableState {
     const surviving = random ? randomBelow(random, this.#pending.length + 1) : 0;
     for (const batch of this.#pending.slice(0, surviving)) this.#apply(batch);
     this.#pending = [];
+    this.#cache = undefined;
   }
 
-  /** The state that a restart would find now. */
+  /** Loses the delayed writes. Call it after `crash`. */
+  losePower(): void {
+    this.#journal.clear();
+  }
+
+  /** The state that a backup, or a restart after a power cut, would find now. */
   copy(): ReadonlyMap<string, Uint8Array> {
     return new Map(this.#synced);
   }
@@ -69,11 +112,18 @@ export class Disk implements DurableState {
   erase(): void {
     this.#synced = new Map();
     this.#pending = [];
+    this.#journal.clear();
   }
 
   #apply(batch: readonly DurableWrite[]): void {
-    for (const write of batch) {
-      const { key, value } = this.keep(write);
+    for (const write of batch) this.keep(write);
+    if (this.#cache) this.#cache.write(batch);
+    else this.#commit(batch);
+  }
+
+  #commit(batch: readonly DurableWrite[]): void {
+    this.commits++;
+    for (const { key, value } of batch) {
       if (value === undefined) this.#synced.delete(key);
       else this.#synced.set(key, value);
     }

@@ -135,6 +135,7 @@ export class Host {
     this.launchedAt = time.now;
     const { launch, disk } = this;
     assert(launch.membership, "a host founds a mesh or joins one");
+    disk.open(time);
     this.observer?.launching();
     const router = createRouterCore(
       {
@@ -222,6 +223,7 @@ export class Host {
    */
   powerCut(losesWrites: boolean): void {
     this.#end("off", !losesWrites);
+    this.disk.losePower();
     this.twin.stop();
     this.#clock.restart(this.#deps.time.now);
   }

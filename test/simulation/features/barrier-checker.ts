@@ -62,6 +62,7 @@ export class BarrierChecker {
     this.#inputs++;
     this.afterEvent();
     const share = shareOfChanges * Math.min(1, fullShareHostsMax / world.hosts.length) ** 2;
+    if (!this.#site.checksBarrier) return;
     if (!this.#router.isReady || this.#isCallDue || !chance(this.#random, share)) return;
     this.#isCallDue = true;
     world.time.after(0, () => this.#router.drive.isAlive && host.run(() => void this.call()));

@@ -65,6 +65,7 @@ export class FeatureRouter {
       kernel,
       disk: { store: this.#store(), assertRoom() {} },
       store: { hasWaitingWrites: false },
+      cache: { flush: () => void (drive.isAlive && host.disk.flush()) },
       clock,
       report,
       platform: simulatedPlatform(site, this, inModel.watchKernel),

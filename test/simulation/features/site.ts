@@ -47,6 +47,8 @@ export class Site implements HostObserver {
   router: FeatureRouter | undefined;
   /** Further flags for the router's next launch. */
   flags: readonly string[] = [];
+  /** Whether the barrier is called after random changes. Each call also stores the delayed writes. */
+  checksBarrier = true;
   /** Only on the host that has the models of the runtimes. */
   runtimes: Runtimes | undefined;
   readonly lan: Lan;
@@ -79,10 +81,7 @@ export class Site implements HostObserver {
     const { disk, identity } = this.host;
     const copies = this.machine.valueCopies.get(identity.key) ?? new Disk();
     this.machine.valueCopies.set(identity.key, copies);
-    disk.keep = (write) => {
-      copyValues([write], synced(copies));
-      return write;
-    };
+    disk.keep = (write) => copyValues([write], synced(copies));
     exchangeValues(synced(disk), synced(copies));
   }
 

@@ -28,6 +28,7 @@ export interface RouterView {
 }
 
 export interface SiteView extends Member {
+  readonly checksBarrier: boolean;
   readonly world: World;
   readonly lan: Lan;
   readonly runtimes: Runtimes | undefined;

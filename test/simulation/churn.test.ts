@@ -1,0 +1,94 @@
+/** What the containers of one host cost another host, and what that host's delayed writes can lose. */
+import { expect, test } from "vitest";
+import { floatingOwner } from "../../ipam-crdt/ipam-types.ts";
+import { alike, runningFor } from "./by-hand.ts";
+import type { Host } from "./host.ts";
+import { inOwnTask } from "./promises.ts";
+import { type DiscoveryHost, discoveryMesh } from "./runtimes/discovery-mesh.ts";
+import type { World } from "./world.ts";
+
+/** The runner is the admin, and runs `web`. The bystander has nothing left to write. */
+function story(play: (world: World, runner: DiscoveryHost, bystander: DiscoveryHost) => void): () => Promise<void> {
+  return () =>
+    inOwnTask(() => {
+      const { world, hosts } = discoveryMesh(2);
+      const [runner, bystander] = hosts as [DiscoveryHost, DiscoveryHost];
+      bystander.site.checksBarrier = false;
+      runner.run("web");
+      world.run(35_000);
+      play(world, runner, bystander);
+      expect(world.violations).toEqual([]);
+    });
+}
+
+/** The router's next launch has no other host to learn from. Returns the names of the containers that it knows. */
+function relaunchAlone(world: World, bystander: DiscoveryHost, end: (host: Host) => void): readonly string[] {
+  world.host(0).powerCut(true);
+  end(bystander.site.host);
+  bystander.site.host.start();
+  world.run(1_000);
+  return bystander.router.features.directory
+    .all()
+    .flatMap(({ kind, name }) => (kind === "container" && name) || [])
+    .sort();
+}
+
+const cutPower = (host: Host) => host.powerCut(true);
+
+test(
+  "a power cut loses a new container of another host, but none that is 30 s old, even under steady changes",
+  story((world, runner, bystander) => {
+    const startedAt = world.time.now;
+    for (let job = 0; job < 6; job++) {
+      runner.run(`job${job}`);
+      world.time.runUntil(startedAt + Math.min(30_000, 5_500 * (job + 1)));
+    }
+    const names = relaunchAlone(world, bystander, cutPower);
+    expect(names).toEqual(expect.arrayContaining(["web", "job0"]));
+    expect(names).not.toContain("job5");
+  }),
+);
+
+test(
+  "a crash of the router loses no record",
+  story((world, runner, bystander) => {
+    runner.run("job");
+    world.run(1_000);
+    const usage = () => bystander.site.host.router?.machines.ipam.records?.at(`usage/${runner.key}`)[0]?.id;
+    const before = usage();
+    expect(relaunchAlone(world, bystander, (host) => host.kill())).toEqual(["job", "web"]);
+    expect(usage()).toBe(before);
+  }),
+);
+
+test(
+  "a power cut loses no policy, and no container that came before it",
+  story((world, runner, bystander) => {
+    runner.run("job");
+    runner.site.use({ kind: "apply-policy", host: 0, policy: "db", to: "db", from: "nobody" });
+    world.run(1_000);
+    expect(relaunchAlone(world, bystander, cutPower)).toEqual(["job", "web"]);
+    expect(bystander.site.host.router?.values.get("policy/default/db")).toBeDefined();
+  }),
+);
+
+test(
+  "a power cut loses nothing that the barrier has covered",
+  story((world, runner, bystander) => {
+    runner.run("job");
+    world.run(1_000);
+    bystander.awaited(bystander.router.context.barrier.settled(10_000));
+    expect(relaunchAlone(world, bystander, cutPower)).toEqual(["job", "web"]);
+  }),
+);
+
+test("a power cut loses no floating address", () => {
+  const world = runningFor(35_000, alike(2));
+  const [owner, bystander] = world.hosts as readonly [Host, Host];
+  owner.request({ kind: "allocate", owner: floatingOwner, subnet: undefined }, () => {});
+  world.run(1_000);
+  cutPower(bystander);
+  bystander.start();
+  const [usage] = bystander.router?.machines.ipam.records?.at(`usage/${owner.identity.key}`) ?? [];
+  expect(usage?.value).toMatchObject({ floating: [expect.any(Number)] });
+});
