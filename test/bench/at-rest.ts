@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { run } from "../../host/run.ts";
 import { type Ground, thirdLink, underlayLink } from "./ground.ts";
 import type { Reading } from "./measure.ts";
-import { cpuSecondsOf, megabytesOf } from "./process-usage.ts";
+import { childCpuSecondsOf, cpuNanosecondsOf, megabytesOf, wakeUpsOf, withDescendants } from "./process-usage.ts";
 import type { Way } from "./row.ts";
 
 /** Until the networks have stopped probing the path of the first pings. */
@@ -12,15 +12,25 @@ export const countedSeconds = 120;
 
 export async function measureAtRest(way: Way, ground: Ground, signal: AbortSignal): Promise<Reading> {
   await sleep(1_000 * settleSeconds, undefined, { signal });
-  const before = cpuSecondsOf(way.processes);
+  const before = usageOf(way);
   const restTraffic = await megabytesPerDay(ground.places[0].host, [underlayLink, thirdLink], countedSeconds, signal);
   if (way.processes.length === 0) return { restTraffic };
+  const after = usageOf(way);
+  const seconds = (after.atMs - before.atMs) / 1_000;
   return {
     restTraffic,
-    restCpu: (100 * (cpuSecondsOf(way.processes) - before)) / countedSeconds,
+    restCpu: (100 * (after.cpuSeconds - before.cpuSeconds)) / seconds,
+    restWakeUps: (after.wakeUps - before.wakeUps) / seconds,
     restMemory: megabytesOf(way.processes, "Rss"),
     restPrivate: megabytesOf(way.processes, "Anonymous"),
   };
+}
+
+/** The totals of a host's processes, with the helper programs that they run or have run. */
+function usageOf({ processes }: Way) {
+  const all = withDescendants(processes);
+  const cpuSeconds = cpuNanosecondsOf(all) / 1e9 + childCpuSecondsOf(all);
+  return { atMs: performance.now(), cpuSeconds, wakeUps: wakeUpsOf(all) };
 }
 
 /** Counts TCP and UDP on these interfaces for `seconds`: sent and received, with IP headers. */

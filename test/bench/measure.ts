@@ -23,6 +23,7 @@ export const restFigures = {
   restMemory: "resident memory at rest, MB",
   restPrivate: "private memory at rest, MB",
   restCpu: "CPU at rest, % of a core",
+  restWakeUps: "wake-ups at rest, in a second",
   restTraffic: "traffic at rest, MB a day",
 } as const;
 export const figures = { ...roundFigures, ...restFigures, failover: "failover to a relay, s" } as const;

@@ -8,14 +8,20 @@ const sum = (values: readonly (number | string | undefined)[]) =>
   values.reduce<number>((total, one) => total + Number(one), 0);
 
 /** Since they started, with that of the programs that they started and waited for. */
-export function cpuSecondsOf(pids: readonly number[]): number {
+export const cpuSecondsOf = (pids: readonly number[]): number => secondsInStat(pids, 11);
+
+/** The CPU time of the programs that the processes started and waited for. */
+export const childCpuSecondsOf = (pids: readonly number[]): number => secondsInStat(pids, 13);
+
+/** Adds the times in /proc/PID/stat from `first` (11: utime, 13: cutime) to cstime, counted from the process's state. */
+function secondsInStat(pids: readonly number[], first: number): number {
   const ticks = pids.flatMap((pid) => {
     const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
     // The program's name, in parentheses, may hold anything.
     return stat
       .slice(stat.lastIndexOf(")") + 2)
       .split(" ")
-      .slice(11, 15);
+      .slice(first, 15);
   });
   return sum(ticks) / ticksPerSecond;
 }
@@ -45,6 +51,12 @@ function readThreadFiles(pids: readonly number[], name: string): string[] {
   );
 }
 
+/** Returns the processes with all their running descendants, each once. */
+export function withDescendants(pids: readonly number[]): readonly number[] {
+  const children = readThreadFiles(pids, "children").flatMap((text) => text.match(/\d+/g)?.map(Number) ?? []);
+  return children.length === 0 ? pids : [...new Set([...pids, ...withDescendants(children)])];
+}
+
 const fieldOf = (text: string, name: string) => Number(new RegExp(`^${name}:\\s+(\\d+)`, "m").exec(text)?.[1]);
 
 /** The CPU time of all running threads. It is more precise than `cpuSecondsOf`, but omits child processes and threads that have exited. */
@@ -55,6 +67,11 @@ export function cpuNanosecondsOf(pids: readonly number[]): number {
 /** How often the running threads have gone to sleep and woken up again (voluntary context switches). */
 export function wakeUpsOf(pids: readonly number[]): number {
   return sum(readThreadFiles(pids, "status").map((text) => fieldOf(text, "voluntary_ctxt_switches")));
+}
+
+/** Like `wakeUpsOf`, for the main thread of one process. */
+export function mainThreadWakeUpsOf(pid: number): number {
+  return fieldOf(readFileSync(`/proc/${pid}/status`, "utf8"), "voluntary_ctxt_switches");
 }
 
 /** The bytes that the processes have caused to be written to disk, in whole pages. Writes to a tmpfs do not count. */
