@@ -110,6 +110,8 @@ interface Addon {
   beginCompaction(): void;
   /** Returns the free pages of the C library's heap to the kernel. */
   returnFreeMemory(): void;
+  /** Returns the event loop's longest delay since the last call, in milliseconds. The first call starts measuring. */
+  takeLoopDelay(): number;
 }
 
 let loaded: Addon | undefined;

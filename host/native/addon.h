@@ -90,6 +90,7 @@ extern uint32_t transactionsPort;  // nftables.cc
 int inNamespace(const std::string &path, const std::function<int()> &act);  // nftables.cc
 
 void defineBpf(napi_env env, napi_value exports);           // bpf.cc
+void defineEventLoop(napi_env env, napi_value exports);     // event_loop.cc
 void defineKernelWatch(napi_env env, napi_value exports);   // kernel_watch.cc
 void defineLeases(napi_env env, napi_value exports);        // leases.cc
 void defineMemory(napi_env env, napi_value exports);        // memory.cc

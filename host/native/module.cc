@@ -3,6 +3,7 @@
 
 NAPI_MODULE_INIT() {
   weave::defineBpf(env, exports);
+  weave::defineEventLoop(env, exports);
   weave::defineKernelWatch(env, exports);
   weave::defineLeases(env, exports);
   weave::defineMemory(env, exports);

@@ -1,4 +1,6 @@
 /** The longest time that the router was held up: of the last ten minutes, by whatever held it. */
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
 import { afterEach, expect, test, vi } from "vitest";
 import { watchStalls } from "./stalls.ts";
 
@@ -41,4 +43,14 @@ test("whatever holds this process's loop up is noticed", async () => {
   for (const until = performance.now() + 700; performance.now() < until; );
   await new Promise((resolve) => void setTimeout(resolve, 250));
   expect(stalls.longestMs()).toBeGreaterThan(400);
+});
+
+test("a long callback for I/O is a stall, and sleeping is none", async () => {
+  const stalls = watchStalls(() => performance.now());
+  const began = performance.now();
+  await promisify(execFile)("sleep", ["1"]);
+  expect(stalls.longestMs()).toBeLessThan(performance.now() - began - 500);
+  await promisify(execFile)("true");
+  for (const until = performance.now() + 1_200; performance.now() < until; );
+  expect(stalls.longestMs()).toBeGreaterThanOrEqual(1_199);
 });

@@ -1,17 +1,15 @@
 /**
- * The longest time for which the router was blocked. While it does one long step, or gets no processor time, it cannot
- * answer neighbours, callers and probes. There are two sources: the duration of each step of the state machines
- * (`took`), and a timer of libuv for all other delays. The timer fires only every `beatMs` to save power, so it finds
- * all delays that are longer than `beatMs`, and only some of the shorter ones.
+ * The longest time for which the router was blocked. While it does one long step, or gets no CPU time, it cannot answer
+ * neighbours, callers and probes. There are two sources: the duration of each step of the state machines (`took`), and
+ * the duration of each turn of the event loop. Neither wakes an idle router. So if the router is suspended while it
+ * sleeps, only the time after its next timer was due counts.
  *
- * Keeps the longest delay of each of the last ten minutes. A suspended host counts as blocked, because its neighbours
- * had to wait.
+ * Keeps the longest delay of each of the last ten minutes.
  */
-import { monitorEventLoopDelay } from "node:perf_hooks";
 import { maxOf } from "../../base/lists.ts";
 import type { Millis } from "../../base/time.ts";
+import { loadAddon } from "../../host/addon.ts";
 
-const beatMs: Millis = 250;
 const minuteMs: Millis = 60_000;
 const minutesKept = 10;
 
@@ -23,7 +21,7 @@ export interface Stalls {
   longestMs(): Millis;
 }
 
-/** Measures the longest delay of the event loop since the last `reset`. A reset may lose one tick of the timer. */
+/** Measures the longest delay of the event loop since the last `reset`. */
 export interface LoopDelay {
   longestMs(): Millis;
   reset(): void;
@@ -61,12 +59,17 @@ export function watchStalls(now: () => Millis, loop: LoopDelay = eventLoopDelay(
   };
 }
 
-/** Measures the event loop's delay with Node's histogram, whose samples include the timer's interval, `beatMs`. */
 function eventLoopDelay(): LoopDelay {
-  const histogram = monitorEventLoopDelay({ resolution: beatMs });
-  histogram.enable();
+  const { takeLoopDelay } = loadAddon();
+  let longestMs = takeLoopDelay();
   return {
-    longestMs: () => (histogram.count === 0 ? 0 : Math.max(0, histogram.max / 1e6 - beatMs)),
-    reset: () => histogram.reset(),
+    longestMs() {
+      longestMs = Math.max(longestMs, takeLoopDelay());
+      return longestMs;
+    },
+    reset() {
+      takeLoopDelay();
+      longestMs = 0;
+    },
   };
 }
