@@ -51,8 +51,6 @@ export interface TcpTransportOptions extends HostTlsOptions {
   readonly acceptedMax: number;
   readonly proxy?: HttpProxy | undefined;
   readonly egress?: Egress;
-  /** Tells whether the host's addresses may have changed since the last call. If omitted, they are always re-read. */
-  readonly mayHaveMoved?: () => boolean;
   /**
    * The share of CPU time for each of the two handshake queues, the strangers' and the members'. The default is
    * `defaultProcessorShare`.
@@ -73,7 +71,6 @@ const tlsRecordBytesMax = 16_384;
 const endpointsMax = 7;
 /** How long to wait for DNS before the proxy is used. A site with a proxy may drop DNS queries for outside names. */
 const lookupBeforeProxyMs = 3_000;
-const checkAddressesEachMs = 250;
 
 interface Held {
   /** The TCP socket, or the TLS socket to an `https://` proxy. */
@@ -107,7 +104,6 @@ export class TcpTransport {
   #nextAccepted: ConnectionId = 2;
   #dropped = 0;
   #addresses: ReadonlySet<string> = new Set();
-  #watch: NodeJS.Timeout | undefined;
 
   constructor(options: TcpTransportOptions, onInput: (input: TransportInput) => void) {
     this.#options = options;
@@ -134,7 +130,7 @@ export class TcpTransport {
     const { port, tlsPort } = this.#options;
     await this.#listenAt(port, "--port");
     if (tlsPort !== undefined && tlsPort !== port) await this.#listenAt(tlsPort, "another --tls-port");
-    this.#watchAddresses();
+    this.checkAddresses();
   }
 
   execute(output: TransportOutput): void {
@@ -203,22 +199,18 @@ export class TcpTransport {
   /** Stops listening, and closes every socket after its written bytes are sent or after `lingerMs`. */
   async stop(): Promise<void> {
     for (const connection of [...this.#held.keys(), ...this.#openingTunnels.keys()]) this.#close(connection);
-    clearInterval(this.#watch);
     await Promise.all(this.#servers.splice(0).map((server) => new Promise((resolve) => server.close(resolve))));
   }
 
-  #watchAddresses(): void {
+  /** Closes the connections whose local address the host has lost. Call it when its addresses may have changed. */
+  checkAddresses(): void {
+    const before = this.#addresses;
     this.#addresses = ownAddresses();
-    this.#watch = setInterval(() => {
-      if (this.#options.mayHaveMoved?.() === false) return;
-      const before = this.#addresses;
-      this.#addresses = ownAddresses();
-      for (const { socket } of Array.from(this.#held.values())) {
-        const local = withoutZone(socket.localAddress);
-        if (local === undefined || !before.has(local) || this.#addresses.has(local)) continue;
-        socket.destroy(new Error(`this host no longer has the address ${local}`));
-      }
-    }, checkAddressesEachMs).unref();
+    for (const { socket } of Array.from(this.#held.values())) {
+      const local = withoutZone(socket.localAddress);
+      if (local === undefined || !before.has(local) || this.#addresses.has(local)) continue;
+      socket.destroy(new Error(`this host no longer has the address ${local}`));
+    }
   }
 
   /** Listens on a port. `remedy` is the option that the error message suggests for choosing another port. */

@@ -422,8 +422,6 @@ function transportOf(
   privateAddresses: PrivateAddresses,
   report: (event: EventOutput) => void,
 ): TcpTransport {
-  const addresses = watchKernel();
-  const mayHaveMoved = () => addresses.take().host;
   const options = {
     ...dialing,
     host: undefined,
@@ -431,7 +429,6 @@ function transportOf(
     tlsPort,
     defaultPort: port,
     acceptedMax: defaultAcceptedMax,
-    mayHaveMoved,
     proxy,
     onHandshakesDelayed: (queue: string) => report(event("warn", "handshakes-delayed", { queue })),
   };
@@ -442,6 +439,7 @@ function transportOf(
       driver.feed({ kind: "dial-failed", connection: input.connection, reason });
     } else driver.feed(input);
   });
+  const changes = watchKernel(() => changes.take().host && transport.checkAddresses());
   const execute = privateAddresses.guardDials(
     (output) => transport.execute(output),
     (input) => driver.feed(input),
