@@ -17,10 +17,16 @@ export function programPath(name: string): string {
 /**
  * The V8 flags of the router. The heap may at most double before V8 collects old objects, and the router may start a
  * collection itself (router/process/heap.ts). The baseline compiler is off, because it would take 3 MB (decision 0101).
+ * V8's own compaction of an idle heap is off, because it would only repeat the router's.
  * CLI commands run without these flags: with them, Node discards the cached code of its built-in modules, which would
  * cost each command a quarter of its time.
  */
-export const routerFlags = ["--heap-growing-percent=100", "--expose-gc", "--no-sparkplug"] as const;
+export const routerFlags = [
+  "--heap-growing-percent=100",
+  "--expose-gc",
+  "--no-sparkplug",
+  "--no-memory-reducer",
+] as const;
 
 /** Returns Node's arguments for a program in `router/`. They all get the same flags, so they share a compile cache. */
 export function routerProgram(name: string): readonly string[] {

@@ -20,6 +20,7 @@ const routerFlags = Object.entries({
   "--heap-growing-percent=100": "--heap-growing-percent=0",
   "--expose-gc": "--no-expose-gc",
   "--no-sparkplug": "--sparkplug",
+  "--no-memory-reducer": "--memory-reducer",
 }).filter(([flag]) => hasBytecode && process.execArgv.includes(flag));
 
 /**
