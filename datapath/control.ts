@@ -8,8 +8,8 @@
  * - A neighbour is a peer with a control connection. With up to `eagerPeersMax` neighbours there is a session with
  *   each. Other peers get one when there are frames for them, and lose it after five minutes without traffic.
  *
- * Cost: O(peers) for a change of the overlay, and for one pass over all peers after other inputs. Handling the counters
- * that arrive each second costs O(peers with a session).
+ * Cost: O(peers) for a change of the overlay, and for one pass over all peers after other inputs. Handling a report of
+ * the counters costs O(peers with a session).
  */
 import { formatEndpoint } from "../base/address.ts";
 import { fromHex, toHex } from "../base/bytes.ts";
@@ -108,6 +108,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     this.#take(input);
     if (this.#fastPath.wakeAt() <= now) this.#fast({ kind: "wake" });
     if (this.#tables.settlesAt <= now) this.#endGracePeriod();
+    if (this.#reunionWakeAt() <= now) this.#advanceReunion();
     if (this.#peersWakeAt <= now) this.#advanceAll();
     // Commands for sessions and tables go first, so that the datapath process has a session before the peer is told.
     const messages = this.#tables.flush(now).map((message) => ({ kind: "process", message }) as const);
@@ -117,7 +118,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   }
 
   wakeAt(): Millis {
-    return Math.min(this.#peersWakeAt, this.#tables.wakeAt(), this.#fastPath.wakeAt());
+    return Math.min(this.#peersWakeAt, this.#tables.wakeAt(), this.#fastPath.wakeAt(), this.#reunionWakeAt());
   }
 
   status(): DatapathStatus {
@@ -390,11 +391,20 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     if (this.#tables.isUp) {
       const isIdle = (shortId: number) => this.#peersByShortId.get(shortId)?.isResting(this.#now) ?? false;
       this.#tellProcess(this.#natKeepalive.counted(this.#now, counters.peers, isIdle));
-      const hasMeetingEnded = this.#reunion.advance(this.#now, this.#peers, this.#peersToVisit());
-      if (hasMeetingEnded && this.#shown) this.#overlayReceived(this.#shown);
+      this.#advanceReunion();
       this.#keepPaths(counters.peers.some(({ isBehindNat }) => isBehindNat));
     }
     this.#advanceAll();
+  }
+
+  /** Nothing can be sent without a datapath process. */
+  #reunionWakeAt(): Millis {
+    return this.#tables.isUp ? this.#reunion.wakeAt() : never;
+  }
+
+  #advanceReunion(): void {
+    const hasMeetingEnded = this.#reunion.advance(this.#now, this.#peers, this.#peersToVisit());
+    if (hasMeetingEnded && this.#shown) this.#overlayReceived(this.#shown);
   }
 
   #counted(peer: ControlPeer | undefined, counters: PeerCounters): void {

@@ -43,7 +43,7 @@ export class KeptPaths {
     this.#directions = directions.map((direction) => direction.slice(0, searchedMax));
   }
 
-  /** The peers to which a path is kept or attempted now. Call it each second. */
+  /** The peers to which a path is kept or attempted now. Call it with each report of counters. */
   choose(now: Millis): ReadonlySet<ControlPeer> {
     const chosen = new Set<ControlPeer>();
     for (const direction of this.#directions) {

@@ -11,7 +11,7 @@ import { type Millis, never } from "../base/time.ts";
 const aliveWithinMs = 3_000;
 const deadAfterMs = 10_000;
 const deafAfterMs = 1_000;
-/** The extra time that peers get after a late wake-up: the datapath process's reporting interval, plus a margin. */
+/** The extra time that peers get after a late wake-up: enough to read the datapath process's waiting reports. */
 const pardonMs = 3_000;
 
 export class Liveness {

@@ -55,7 +55,7 @@ export class NatKeepalive {
   }
 
   /**
-   * Takes the counters of all peers each second, and returns the commands for the datapath process.
+   * Takes each report of the counters of all peers, and returns the commands for the datapath process.
    * `isIdle` tells whether a peer has had no traffic for so long that its path is probed rarely.
    */
   counted(now: Millis, peers: readonly PeerCounters[], isIdle: (peer: number) => boolean): readonly ToProcess[] {

@@ -16,7 +16,7 @@ import type { DataSuite } from "./suite.ts";
  * The version of the messages in this file, which must equal the number in native/process/reports.h. Raise it when they change.
  * The router replaces a datapath process that has another version.
  */
-export const processProtocol = 7;
+export const processProtocol = 8;
 
 /** A batch of datagrams. Each datagram is preceded by its length in two bytes. */
 export type DatagramBatch = Uint8Array;
@@ -81,6 +81,8 @@ export interface OwnAddress {
 export type ToProcess =
   /** Asks for `state`, `counters` and `macs`. */
   | { readonly kind: "query" }
+  /** Asks for `counters`, unless the last ones are less than a second old. */
+  | { readonly kind: "report" }
   /**
    * Sets this host's short id (0 if it has none yet; nothing is forwarded then), whether unencrypted data frames are
    * dropped, and the rate limit for relayed unicast in kbit/s (0: nothing is relayed; absent: no limit).
@@ -388,7 +390,10 @@ const event = v.variant("kind", [
     kind: v.literal("group-rates"),
     rates: listOf(v.object({ network, group, sent: count, received: count }), 1_024),
   }),
-  /** Every second, and after `query`: totals since the start by name, and counters of each peer. */
+  /**
+   * Totals since the start by name, and counters of each peer. Sent after `query`, every second while there is traffic,
+   * a failed path or a recent command, and otherwise every 5 s.
+   */
   v.object({ kind: v.literal("counters"), totals: counts, peers: listOf(peerCounters, entriesMax), macs: count }),
 ]);
 type EventOfLine = v.InferOutput<typeof event>;

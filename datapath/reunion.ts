@@ -9,15 +9,14 @@
  * the member is in the overlay, the router's list of peers and paths, and its session handshakes travel in probes.
  * These messages are signed, as in gossip.
  *
- * Pure. The datapath process's counter reports serve as this module's clock, since nothing can be sent without a
- * process. The cost is O(contacts) each second and for each received probe.
+ * Pure. The cost is O(contacts) for each call of `advance` and for each received probe.
  */
 import { type Endpoint, formatEndpoint } from "../base/address.ts";
 import { bytesEqual, concatBytes, fromHex, toHex, utf8Encode } from "../base/bytes.ts";
 import { keyBytes, type PeerKey, shortIdOf } from "../base/host-id.ts";
 import { isIp } from "../base/ip.ts";
-import { areSameItems } from "../base/lists.ts";
-import type { Millis } from "../base/time.ts";
+import { areSameItems, minOf } from "../base/lists.ts";
+import { type Millis, never } from "../base/time.ts";
 import { hostIdOf, type Identity } from "../crypto/identity.ts";
 import { pairKeyOf } from "../crypto/pair-keys.ts";
 import { type Contact, Contacts } from "./contacts.ts";
@@ -75,6 +74,7 @@ export class Reunion {
   readonly #pairKeys = new WeakMap<ControlPeer, Uint8Array | undefined>();
   #cookieSecret: Uint8Array | undefined;
   #shortId = 0;
+  #wakeAt: Millis = never;
   /** The probe indexes that were last sent to the datapath process. */
   #pushed: readonly number[] | undefined;
 
@@ -106,12 +106,17 @@ export class Reunion {
     return { ...overlay, peers: [...peers.values()] };
   }
 
+  /** Returns when the next request is due. */
+  wakeAt(): Millis {
+    return this.#wakeAt;
+  }
+
   isMet(peer: PeerKey): boolean {
     return this.#meetings.has(peer);
   }
 
   /**
-   * Updates the contacts, and sends the requests that are due. Call it with each report of counters. `busy` must
+   * Updates the contacts, and sends the requests that are due. Call it with each report of counters, and at `wakeAt`. `busy` must
    * include all peers that have a session. Returns true if a meeting has ended, so that the overlay must be rebuilt.
    */
   advance(now: Millis, peers: ReadonlyMap<PeerKey, ControlPeer>, busy: Iterable<ControlPeer>): boolean {
@@ -127,6 +132,7 @@ export class Reunion {
     }
     const before = this.#meetings.size;
     for (const [peer, { endsAt }] of this.#meetings) if (endsAt <= now) this.#meetings.delete(peer);
+    this.#wakeAt = minOf(Array.from(this.#absences.values(), ({ requestAt }) => (requestAt > now ? requestAt : never)));
     return this.#meetings.size < before;
   }
 

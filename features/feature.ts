@@ -245,6 +245,11 @@ export type RequestIpam = <R extends IpamRequest>(
 export interface DatapathContext {
   /** Returns the state of the paths to all hosts. O(hosts). */
   status(): DatapathStatus;
+  /**
+   * Resolves when `status` has counters that are at most a second old, or the datapath process has failed to send them.
+   * On an idle host they are otherwise up to 5 s old. Changes of paths are reported at once in any case.
+   */
+  refreshCounters(): Promise<void>;
   /** Sends a message to the datapath process. The message is dropped if no process runs. */
   send(message: ToProcess): void;
   /**

@@ -266,8 +266,9 @@ export function featuresOf(
   lateRoutes.set(routes);
 
   // The container runtimes. Their plugins all work through `overlay`.
-  const ready = async (): Promise<ReadyView> =>
-    readiness(status(), context.clock.now(), {
+  const ready = async (): Promise<ReadyView> => {
+    await context.datapath.refreshCounters();
+    return readiness(status(), context.clock.now(), {
       bridge: await platform.bridgeProblem(),
       protection: context.kernel.protections.missing().join("; ") || undefined,
       policy: policy.state().problem ?? undefined,
@@ -275,6 +276,7 @@ export function featuresOf(
       names: names.problem() ?? docker.namesProblem(),
       starts: docker.startsProblem(),
     });
+  };
   const overlay = overlayOfRouter({ ...context, containers, exposure, networks, table, ingress, policy, ready });
   const docker = new HostDocker(
     context,

@@ -82,8 +82,9 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
   const now = () => context.clock.now();
   const dropCounts = new DropCounts();
   const kernelDrops = cached(dropsFreshMs, now, () => dropCounts.read());
-  const status = async (): Promise<StatusView> =>
-    statusView(drive.status(), {
+  const status = async (): Promise<StatusView> => {
+    await context.datapath.refreshCounters();
+    return statusView(drive.status(), {
       now: now(),
       pid: process.pid,
       uptimeMs: Math.round(process.uptime() * 1_000),
@@ -108,6 +109,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       floodFilter: await parts.path.floodFilter.view(),
       fastPath: (await parts.path.kernelPath.counters()) ?? null,
     });
+  };
   const assertDiallable = async (target: string) => {
     checkTarget(target);
     await assertOutsideOverlay(context, target);
@@ -164,6 +166,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
 
     "GET /v1/trace": async ({ to }) => {
       const host = context.peerKeyOf(to);
+      await context.datapath.refreshCounters();
       if (host !== context.self) await awaitAnswer(drive, host, now);
       return traceView(drive.status(), { now: now(), host, bridgeProblem: await bridgeProblem() });
     },

@@ -91,9 +91,11 @@ void Datapath::tick() {
   multicast.tick();
   sessions.tick();
   outbox.flush();
-  tickPause_ = isAtRest() ? restInterval : tickInterval;
-  reports.reportNews();
+  const Activity activity = currentActivity();
+  tickPause_ = activity == Activity::busy ? tickInterval : activity == Activity::awaitingEcho ? patienceMin : restInterval;
+  if (activity == Activity::busy) reports.noteActivity();
   if (now - lastSecond_ >= 1_s) beginSecond();
+  reports.reportIfDue();
 }
 
 void Datapath::beginSecond() {
@@ -106,21 +108,21 @@ void Datapath::beginSecond() {
   probes.beginSecond();
   if (uplinks.expire(now)) restartPaths();
   if (++seconds_ % 10 == 0) macs.expire();
-  reports.reportCounters();
 }
 
-// Whether the thread is idle and may tick slowly: nothing is due before the next keepalive request on an idle path.
-bool Datapath::isAtRest() const {
-  if (peers.unfinishedBytes() > 0 || peers.pendingBytes() > 0 || !solicitations.isEmpty()) return false;
+Datapath::Activity Datapath::currentActivity() const {
+  if (peers.unfinishedBytes() > 0 || peers.pendingBytes() > 0 || !solicitations.isEmpty()) return Activity::busy;
+  Activity activity = Activity::resting;
   for (const auto &entry : peers.all()) {
     const Peer &peer = *entry.second;
-    if (peer.fast.agreed || peer.candidates.isProbing()) return false;
+    if ((peer.fast.agreed && !fastPaths.mayRest(peer)) || peer.candidates.isProbing()) return Activity::busy;
     if (peer.current == nullptr || !peer.endpoint.isSet()) continue;
     const DirectPath &path = peer.path;
-    const bool isAnswered = path.state == PathState::alive && path.unansweredSince == 0;
-    if (!isAnswered || path.isWatched(now) || peer.mtu.state() == MtuState::searching) return false;
+    if (path.state != PathState::alive || path.isWatched(now) || peer.mtu.state() == MtuState::searching) return Activity::busy;
+    if (path.silence(now) > 0) return Activity::busy;
+    if (path.unansweredSince != 0) activity = Activity::awaitingEcho;
   }
-  return true;
+  return activity;
 }
 
 }  // namespace weave

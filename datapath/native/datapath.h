@@ -148,7 +148,10 @@ class Datapath {
   Poller::Ready wait();
   void beginSecond();
   void restartPaths();
-  bool isAtRest() const;
+  // How much the timers have to do. While `resting`, nothing is due before the next keepalive request on an idle path.
+  // `awaitingEcho` is the same, except that such a request has just been sent and may become overdue.
+  enum class Activity { resting, awaitingEcho, busy };
+  Activity currentActivity() const;
 
   pthread_t thread_ = {};
   bool started_ = false;
@@ -159,7 +162,7 @@ class Datapath {
 
   Moderation moderation_;
   Micros lastTick_ = now;
-  // The time from the last tick to the next: `tickInterval`, or `restInterval` while idle.
+  // The time from the last tick to the next: `tickInterval`, or up to `restInterval` while idle.
   Micros tickPause_ = tickInterval;
   Micros lastSecond_ = now;
   unsigned seconds_ = 0;

@@ -82,6 +82,7 @@ void Datapath::runCommands() {
     commands.swap(commands_);
   }
   for (auto &command : commands) command(*this);
+  reports.noteActivity();
   outbox.flush();
 }
 

@@ -90,6 +90,7 @@ export class ToyProcess {
       case "keep-alive":
       case "measure-nat-timeout":
       case "probe-path":
+      case "report":
       case "stop":
         break;
     }

@@ -11,7 +11,7 @@ import type { LanPlatform } from "./platform.ts";
 /** How long the count of reachable hosts is cached, because reading the datapath's status takes O(hosts). */
 const reachEveryMs = 300;
 const checkEveryMs = 1_000;
-/** The datapath process reports once a second. After this time without a report, the host counts as cut off. */
+/** The datapath process is asked for a report once a second. After this time without a report, the host counts as cut off. */
 const processSilentMsMax = 2_500;
 
 export function lanFeature(
@@ -22,7 +22,10 @@ export function lanFeature(
   let last = { reach: 0, at: Number.NEGATIVE_INFINITY };
   const reach = () => {
     const now = context.clock.now();
-    if (now - last.at >= reachEveryMs) last = { reach: reachOf(context), at: now };
+    if (now - last.at < reachEveryMs) return last.reach;
+    // An idle datapath process reports only rarely, which would look like silence.
+    void context.datapath.refreshCounters();
+    last = { reach: reachOf(context), at: now };
     return last.reach;
   };
   let checkedAt = Number.NEGATIVE_INFINITY;

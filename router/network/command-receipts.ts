@@ -8,6 +8,7 @@ import type { FromProcess, ToProcess } from "../../datapath/process-messages.ts"
 /** The commands that change no table, and so need no confirmation. */
 const transient: ReadonlySet<ToProcess["kind"]> = new Set([
   "query",
+  "report",
   "probe",
   "probe-path",
   "measure-nat-timeout",
@@ -15,7 +16,7 @@ const transient: ReadonlySet<ToProcess["kind"]> = new Set([
   "segment",
 ]);
 /**
- * The packet thread reports its counters every second. After this many reports, an answer that is still missing was
+ * The packet thread reports its counters every few seconds. After this many reports, an answer that is still missing was
  * dropped from the process's full queue of events.
  */
 const reportsMax = 10;

@@ -77,6 +77,27 @@ test("a process is killed after 40 s of silence, and not while it reports", asyn
   expect(named).toContain("datapath-hangs");
 });
 
+test("callers share one request for counters, and do not wait again for a process that is silent", async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const { supervision, sent, opened } = await supervised(state(6783));
+  const answered = Promise.all([supervision.refreshCounters(), supervision.refreshCounters()]);
+  opened[0]?.message({ kind: "counters", totals: {}, peers: [], macs: 0 });
+  await answered;
+  await supervision.refreshCounters();
+  expect(sent).toEqual(["underlay", "report"]);
+
+  vi.advanceTimersByTime(1_000);
+  const isDone = vi.fn();
+  void supervision.refreshCounters().then(isDone);
+  await vi.advanceTimersByTimeAsync(1_900);
+  expect(isDone).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(200);
+  expect(isDone).toHaveBeenCalled();
+  await supervision.refreshCounters();
+  expect(sent).toEqual(["underlay", "report", "report"]);
+});
+
 test("a process with another port is ended and another started, and an event says so", async () => {
   const { supervision, fed, sent, named, opened } = await supervised(state(6784));
   expect(sent).toEqual(["stop"]);

@@ -44,11 +44,15 @@ const addressesMax = 256;
 /** A process that ran for this time counts as started successfully. */
 const settledMs = 10_000;
 /**
- * How often the watchdog checks for a message from the packet thread, which reports every second. The watchdog counts
+ * How often the watchdog checks for a message from the packet thread, which reports at least every 5 s. The watchdog counts
  * silent checks instead of time, because the router itself may have been suspended.
  */
 const checkEveryMs = 10_000;
 const silentChecksMax = 4;
+/** The age up to which counters are fresh. */
+const freshMs = 1_000;
+/** How long a caller waits for fresh counters. */
+const answerMsMax = 2_000;
 
 export class DatapathSupervision implements Activity {
   readonly name = "the datapath process";
@@ -66,6 +70,9 @@ export class DatapathSupervision implements Activity {
   #timer: NodeJS.Timeout | undefined;
   #watchdog: NodeJS.Timeout | undefined;
   #silentChecks = 0;
+  #countersAt = Number.NEGATIVE_INFINITY;
+  /** Resolves with the next counters, or when they are overdue. Undefined if none were requested. */
+  #refresh: PromiseWithResolvers<void> | undefined;
   /** Why the last attempt to start a process failed. */
   #failure: string | undefined;
 
@@ -94,6 +101,22 @@ export class DatapathSupervision implements Activity {
     this.#receipts?.send(message);
   }
 
+  /**
+   * Resolves when the state machines have fresh counters, which an idle process sends only on request. It also resolves
+   * if the process does not answer in time, and then at once until the process answers again.
+   */
+  async refreshCounters(): Promise<void> {
+    if (this.#connection === undefined || performance.now() - this.#countersAt < freshMs) return;
+    if (this.#refresh === undefined) {
+      const refresh = Promise.withResolvers<void>();
+      this.#refresh = refresh;
+      this.send({ kind: "report" });
+      // If the router itself was held up, the answer may be waiting. The event loop reads it before it runs immediates.
+      setTimeout(() => setImmediate(refresh.resolve), answerMsMax).unref();
+    }
+    await this.#refresh.promise;
+  }
+
   get problem(): string | undefined {
     return this.#failure;
   }
@@ -106,6 +129,12 @@ export class DatapathSupervision implements Activity {
   #stopAwaiting(): void {
     this.#replacement?.resolve();
     this.#replacement = undefined;
+  }
+
+  #countersArrived(): void {
+    this.#countersAt = performance.now();
+    this.#refresh?.resolve();
+    this.#refresh = undefined;
   }
 
   #disconnect(): void {
@@ -167,6 +196,7 @@ export class DatapathSupervision implements Activity {
         this.#deps.feed({ kind: "process", message });
         // The state machines have answered `state` with all tables.
         if (message.kind === "state") this.#stopAwaiting();
+        if (message.kind === "counters") this.#countersArrived();
       },
       closed: (reason) => {
         if (isDown) return;

@@ -163,6 +163,7 @@ export function packetPathOf(parts: PacketPathParts) {
   };
   const context: DatapathContext = {
     status: () => core.machines.datapath.status(),
+    refreshCounters: () => process.refreshCounters(),
     send: (message) => process.send(message),
     acceptMtu: (mtu) => driver.feed({ kind: "accept-mtu", mtu }),
     isRouted: () => kernelPath.isRouted,

@@ -27,7 +27,7 @@ import { exclusionOf } from "./exclusion.ts";
 import { describeIpam } from "./ipam-text.ts";
 import type { RouterStatus } from "./router-status.ts";
 
-/** How long the packet thread may be silent before the host is not ready: three of its report intervals. */
+/** How long the packet thread may be silent before the host is not ready. Callers ask it for fresh counters first. */
 const answerMsMax: Millis = 3_000;
 
 type Check = ReadyView["checks"][number];

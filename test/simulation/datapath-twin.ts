@@ -196,6 +196,7 @@ export class DatapathTwin {
       case "keep-alive":
       case "measure-nat-timeout":
       case "probe-path":
+      case "report":
         break;
       case "tcp-fallback":
         this.#receiveByTcp(message.datagrams);

@@ -69,11 +69,12 @@ class FastPaths {
   // Returns how many more consecutive echoes the path needs before it is used again. Returns 0 if the path is alive or
   // does not answer at all.
   unsigned awaited(const FastPath &fast) const;
+  // Whether the fast path to the peer works and has no traffic, so that it needs no probes.
+  bool mayRest(const Peer &peer) const;
 
  private:
   uint32_t deviceOf(const FastPath &fast) const;
   Micros intervalOf(const Peer &peer, bool overdue) const;
-  bool mayRest(const Peer &peer) const;
   void request(Peer &peer);
   void noteDeath(Peer &peer);
   void leave(Peer &peer);

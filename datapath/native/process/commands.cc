@@ -186,6 +186,13 @@ Command query(const Json &) {
   };
 }
 
+Command report(const Json &) {
+  return [](Datapath &self) {
+    self.reports.noteActivity();
+    self.reports.reportIfDue();
+  };
+}
+
 Command configure(const Json &from) {
   const auto shortId = static_cast<uint32_t>(number(from, "shortId", 0, idMax));
   const bool requireSealed = truth(from, "requireSealed");
@@ -345,6 +352,7 @@ Command probe(const Json &from) {
 
 const std::unordered_map<std::string, Command (*)(const Json &)> commands = {
     {"query", query},
+    {"report", report},
     {"configure", configure},
     {"peers", peers},
     {"sessions", sessions},

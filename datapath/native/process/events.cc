@@ -68,10 +68,13 @@ void Events::endpointChanged(uint32_t peer, const Address &endpoint) {
   Json event = {{"kind", "endpoint-changed"}, {"peer", peer}};
   if (!endpoint.isTcpFallback) event["endpoint"] = toJson(endpoint);
   send(std::move(event));
+  notePathNews();
 }
 
 void Events::natTimeout(uint32_t peer, Micros silence, const char *outcome) {
   send({{"kind", "nat-timeout"}, {"peer", peer}, {"silenceMs", silence / 1_ms}, {"outcome", outcome}});
+  // The router starts the next test when it gets the counters.
+  notePathNews();
 }
 
 void Events::segment(uint32_t peer, const uint8_t *payload, size_t length) {

@@ -52,7 +52,7 @@ class Events {
   void macFlapping(uint64_t mac, uint32_t before, uint32_t owner);
   void beginSecond() { macEvents_ = segments_ = 0, segmentsOf_.clear(); }
 
-  // Records that a path has died, recovered or lost a request, so that the counters are reported early (reports.h).
+  // Records that a path has died, recovered, moved or lost a request, so that the counters are reported early (reports.h).
   void notePathNews() { hasPathNews_ = true; }
   bool hasPathNews() const { return hasPathNews_; }
   void clearPathNews() { hasPathNews_ = false; }

@@ -2,6 +2,9 @@
 
 #include <unistd.h>
 
+#include <algorithm>
+#include <utility>
+
 #include <nlohmann/json.hpp>
 
 #include "../counters.h"
@@ -21,10 +24,21 @@ namespace {
 
 using Json = nlohmann::json;
 
-// The counters are normally reported once a second. After a path has changed, they are reported after only this
-// interval.
+// The intervals between reports of the counters: after a path has changed, while the host is active, and while it is
+// idle. The router takes 10 s without a report for the death of all paths (datapath/liveness.ts).
 constexpr Micros newsInterval = 300_ms;
+constexpr Micros activeInterval = 1_s;
+constexpr Micros quietInterval = 5_s;
+// How long the host counts as active after the last sign of activity.
+constexpr Micros activeFor = 1500_ms;
 constexpr Micros forgeryReportedFor = 120_s;
+
+// Whether keepalives, or the queries and reports of multicast listeners, advance the counter.
+bool growsWhileIdle(Counter counter) {
+  constexpr Counter idle[] = {Counter::datagramsIn,  Counter::bytesIn,       Counter::datagramsOut, Counter::bytesOut,
+                              Counter::heartbeatsIn, Counter::framesFromTap, Counter::bytesFromTap, Counter::membershipFrames};
+  return std::find(std::begin(idle), std::end(idle), counter) != std::end(idle);
+}
 
 const char *nameOf(PathState state) {
   return state == PathState::alive ? "alive" : state == PathState::dead ? "dead" : "unknown";
@@ -121,8 +135,14 @@ void Reports::reportCounters() {
   events_.send({{"kind", "counters"}, {"totals", std::move(totals)}, {"peers", std::move(peers)}, {"macs", macs_.size()}});
 }
 
-void Reports::reportNews() {
-  if (events_.hasPathNews() && now_ - lastCounters_ >= newsInterval) reportCounters();
+void Reports::reportIfDue() {
+  uint64_t activity = 0;
+  for (size_t i = 0; i < countersTotal; i++) {
+    if (!growsWhileIdle(static_cast<Counter>(i))) activity += counters_.at(i);
+  }
+  if (std::exchange(activity_, activity) != activity) noteActivity();
+  const Micros interval = events_.hasPathNews() ? newsInterval : now_ - activeAt_ < activeFor ? activeInterval : quietInterval;
+  if (now_ - lastCounters_ >= interval) reportCounters();
 }
 
 nlohmann::json Reports::countersOf(const Peer &peer) const {

@@ -21,7 +21,7 @@ struct Peer;
 
 // The version of the messages in datapath/process-messages.ts; it changes when they do. A router replaces a datapath
 // process that has another version.
-constexpr unsigned processProtocol = 7;
+constexpr unsigned processProtocol = 8;
 
 class Reports {
  public:
@@ -33,8 +33,11 @@ class Reports {
 
   void reportState();
   void reportCounters();
-  // Reports the counters early if a path changed since the last report.
-  void reportNews();
+  // Reports the counters if they are due: once a second while the host is active, early if a path has changed, and
+  // rarely while only keepalives pass.
+  void reportIfDue();
+  // Notes that the counters may be of interest, so that they are reported once a second for a while.
+  void noteActivity() { activeAt_ = now_; }
 
  private:
   nlohmann::json countersOf(const Peer &peer) const;
@@ -51,6 +54,9 @@ class Reports {
   const FastPaths &fastPaths_;
   const DatapathOptions &options_;
   Micros lastCounters_ = 0;
+  Micros activeAt_ = 0;
+  // The sum of the counters that do not grow on an idle host, at the last call of `reportIfDue`.
+  uint64_t activity_ = 0;
 };
 
 }  // namespace weave

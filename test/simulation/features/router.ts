@@ -190,6 +190,7 @@ export class FeatureRouter {
     const machine = this.#machine;
     return {
       status: () => core.machines.datapath.status(),
+      refreshCounters: async () => {},
       send: () => {},
       acceptMtu: () => {},
       isRouted: () => false,
