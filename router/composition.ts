@@ -124,11 +124,11 @@ export class Composition {
    * @throws what a feature's `begin` throws, and AssertionFailure if a controller was never started
    */
   async begin(onNext?: (name: string) => void): Promise<void> {
-    const { clock, report, platform } = this.#parts;
+    const { clock, report } = this.#parts;
     await this.list.begin(onNext);
     this.controllers.assertStarted();
     const tasks = this.list.all.flatMap((feature) => feature.tasks ?? []);
-    startTasks(tasks, { clock, report, watchKernel: platform.watchKernel }, this.#tasksEnd.signal);
+    startTasks(tasks, { clock, report }, this.#tasksEnd.signal);
   }
 
   /**

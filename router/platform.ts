@@ -20,7 +20,6 @@ import { type PublishPlatform, realPublishPlatform } from "../features/publish/p
 import { realServicesPlatform, type ServicesPlatform } from "../features/services/platform.ts";
 import { realSourcesPlatform, type SourcesPlatform } from "../features/sources/feature.ts";
 import { type RoutesPlatform, realRoutesPlatform } from "../features/subnet-routes/platform.ts";
-import { type KernelWatch, watchKernel } from "../host/kernel/watch.ts";
 import { restAfterWork } from "./process/heap.ts";
 import { type OverviewPlatform, realOverviewPlatform } from "./status/overview.ts";
 import { bridgeProblem } from "./status/readiness.ts";
@@ -44,8 +43,6 @@ export interface Platform {
   readonly routes: RoutesPlatform;
   readonly services: ServicesPlatform;
   readonly sources: SourcesPlatform;
-  /** Starts to collect the kernel's changes for a periodic task. */
-  readonly watchKernel: () => KernelWatch;
   /** Describes a problem with the bridge or the TAP device, if there is one. */
   readonly bridgeProblem: () => Promise<string | undefined>;
   /** Collects garbage after work that has allocated much memory. */
@@ -71,7 +68,6 @@ export const realPlatform: Platform = {
   routes: realRoutesPlatform,
   services: realServicesPlatform,
   sources: realSourcesPlatform,
-  watchKernel,
   bridgeProblem,
   restAfterWork,
 };

@@ -13,7 +13,8 @@ import { createApiServer, listenOn } from "../api/server/http.ts";
 import { readRequest } from "../api/server/request.ts";
 import { assert } from "../base/assert.ts";
 import { ignoredErrors } from "../base/ignored-errors.ts";
-import type { Task } from "../host/system/periodic.ts";
+import { Variable } from "../base/input.ts";
+import { everyMsWhile, type Task } from "../host/system/periodic.ts";
 import { sourceStack } from "../host/system/source-stack.ts";
 import type { RouterConfig } from "./config/config.ts";
 import { MapServer } from "./map/map-server.ts";
@@ -36,7 +37,10 @@ const retryEveryMs = 2_000;
 export class Servers {
   readonly name = "servers";
   readonly warningKind = "configuration";
-  readonly tasks: readonly Task[] = [{ everyMs: retryEveryMs, run: () => this.#retryMetrics() }];
+  readonly #hasMetricsFailed = new Variable(false);
+  readonly tasks: readonly Task[] = [
+    { everyMs: everyMsWhile(retryEveryMs, this.#hasMetricsFailed), run: () => this.#retryMetrics() },
+  ];
   readonly #parts: ServersParts;
   #serveMetrics = async () => {};
   #metrics: MetricsServer | undefined;
@@ -84,6 +88,7 @@ export class Servers {
     };
     this.#serveMetrics = async () => {
       this.#metrics = await serveMetrics(config.metricsAt, { ready, reading });
+      this.#hasMetricsFailed.set(this.#metrics.warning !== undefined);
       await guard.apply(config.metricsAt !== undefined && this.#metrics.warning === undefined);
     };
     await this.#serveMetrics();

@@ -13,6 +13,7 @@
  */
 
 import { familyOf, type IpFamily, ipFamilies } from "../../base/ip.ts";
+import { getOrCreate } from "../../base/maps.ts";
 import { chainsFrom, sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import {
   accept,
@@ -141,8 +142,10 @@ function budgetRules(): readonly Rule[] {
   ];
 }
 
-/** Returns the filter's nftables rules. They only detect floods, unless `isDropping` adds the stage `flood_limit`. */
-export function floodRules(ports: FloodPorts, known: Known, isDropping: boolean): TableSpec {
+/** The chains for each pair of ports and mode. The reconciler skips chains that are the same objects as before. */
+const builtChains = new Map<string, TableSpec["chains"]>();
+
+function buildChains(ports: FloodPorts, isDropping: boolean): TableSpec["chains"] {
   const toFlooded = (port: number) =>
     families.map(({ ip, flooded }) => [isPort(port), match(`${ip} daddr`, "==", set(flooded.name)), goto("sort")]);
   const detecting = [
@@ -153,15 +156,23 @@ export function floodRules(ports: FloodPorts, known: Known, isDropping: boolean)
     ...chainsFrom({ budget: budgetRules(), sort: strangersTo("budget", ports) }),
     ...stageChains({ flood_limit: numbersOf(ports).flatMap(toFlooded) }),
   ];
+  return isDropping ? [...detecting, ...dropping] : detecting;
+}
+
+/**
+ * Returns the filter's nftables rules. They only detect floods, unless `isDropping` adds the stage `flood_limit`.
+ * A new `revision` renews their lease.
+ */
+export function floodRules(ports: FloodPorts, known: Known, isDropping: boolean, revision = 0): TableSpec {
   const peersOf = (family: IpFamily) => [...known.peers].filter((address) => familyOf(address) === family);
   return {
     ...floodTable,
     counters: Object.values(floodCounters),
     sets: [
-      setOf(leasedPorts, numbersOf(ports)),
+      { ...setOf(leasedPorts, numbersOf(ports)), revision },
       setOf(sessions, known.sessions),
       ...families.flatMap((sets) => [setOf(sets.peers, peersOf(sets.family)), sets.flooded, sets.syns, sets.segments]),
     ],
-    chains: isDropping ? [...detecting, ...dropping] : detecting,
+    chains: getOrCreate(builtChains, `${numbersOf(ports)} ${isDropping}`, () => buildChains(ports, isDropping)),
   };
 }

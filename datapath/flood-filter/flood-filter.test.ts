@@ -14,14 +14,15 @@ const filterProgram = `
   import { XdpFilter } from ${moduleOf("flood-filter-xdp.ts")};
   import { budgets, floodRules, floodTable, floodedSets } from ${moduleOf("flood-filter-rules.ts")};
   import { Reconciler } from ${moduleOf("../../host/kernel/reconciler.ts")};
-  import { listCounters, listElements } from ${moduleOf("../../host/nftables/listing.ts")};
+  import { listCounters, listElements, readCounter } from ${moduleOf("../../host/nftables/listing.ts")};
   // So that a sender on a busy machine is a flood, too.
   for (const budget of Object.values(budgets)) Object.assign(budget, { packets: 1, burst: 10 });
   const ports = { control: ${control}, vxlan: ${vxlan} }, eth0 = { name: "eth0", index: 77 };
   const knownOf = (sessions, peers) => ({ sessions: new Set(sessions), peers: new Set(peers) });
   const kernel = Reconciler.real();
   let known = knownOf([], []), xdp;
-  const declare = (isDropping) => kernel.set("flood", { tables: [floodRules(ports, known, isDropping)] });
+  const declare = (isDropping, revision) => kernel.set("flood", { tables: [floodRules(ports, known, isDropping, revision)] });
+  const excess = async () => (await readCounter(floodTable, "excess"))?.packets ?? null;
   const filters = {
     nftables: {
       begin: () => declare(true),
@@ -129,17 +130,24 @@ describe.each(["nftables", "xdp"])("%s", (filter) => {
   });
 });
 
-test("rules whose lease has ended see no flood", async () => {
+test("rules whose lease has ended see no flood, until a new revision renews it", async () => {
   await using host = await scratchNamespace("host");
   await using outside = await scratchNamespace("outside");
   await join(host, outside);
   using program = scratchProgram(host, filterProgram);
+  expect(await program.ask("excess()")).toBe(null);
   await program.ask("filters.nftables.begin()");
   const lease = ["set", "inet", "weave", "flood.leased_ports"];
   expect((await host.run("nft", "list", ...lease)).stdout).toContain(`${control} expires`);
   await host.run("nft", "flush", ...lease);
-  await outside.run("python3", "-Sc", senderProgram, "udp", "10.7.0.3", "10.7.0.1", String(control), "9", "40");
+  const flood = () =>
+    outside.run("python3", "-Sc", senderProgram, "udp", "10.7.0.3", "10.7.0.1", String(control), "9", "40");
+  await flood();
   expect(await program.ask("flooded()")).toEqual([]);
+  expect(await program.ask("excess()")).toBe(0);
+  await program.ask("declare(true, 1)");
+  await flood();
+  expect(await program.ask("excess()")).toBeGreaterThan(0);
 });
 
 test("another XDP program stays, and ours goes when it is closed", async () => {

@@ -7,13 +7,13 @@ import type { FloodFilterView } from "../../api/status.ts";
 import type { Controller, Controllers } from "../../base/controller.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { fallBackTo, ignoreError } from "../../base/ignored-errors.ts";
-import { Revision } from "../../base/input.ts";
+import { type Input, Revision } from "../../base/input.ts";
 import { isIp } from "../../base/ip.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import { setLatest } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Kernel } from "../../host/kernel/state.ts";
-import { listCounters, listElements } from "../../host/nftables/listing.ts";
+import { listCounters, listElements, readCounter } from "../../host/nftables/listing.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import { ownAddresses, type UnderlayDevice } from "../../host/underlay/underlay-devices.ts";
 import type { FastPathKernel } from "../fast-path-types.ts";
@@ -44,6 +44,9 @@ export async function removeFloodFilter(kernel: Kernel): Promise<void> {
   await kernel.set(owner, { tables: [{ ...floodTable, chains: [] }] }).catch(() => ignoreError("flood-rules-expire"));
 }
 
+/** Increases three times per `leaseMs`. Each new revision of the rules renews their lease. */
+const leaseRevision = () => Math.floor((3 * performance.now()) / leaseMs);
+
 interface FloodFilterDeps {
   readonly kernel: Kernel;
   readonly controllers: Pick<Controllers, "add">;
@@ -52,17 +55,7 @@ interface FloodFilterDeps {
 
 export class FloodFilter {
   readonly name = "flood filter";
-  readonly tasks: readonly Task[] = [
-    {
-      everyMs: checkEveryMs,
-      run: async ({ host }) => {
-        if (this.#mode === "off") return;
-        if (host) this.#own = undefined;
-        await this.#detectFlood();
-        this.#changes.advance();
-      },
-    },
-  ];
+  readonly tasks: readonly Task[] = [{ everyMs: checkEveryMs, run: () => this.#check() }];
   readonly #kernel: Kernel;
   readonly #mode: FloodFilterView["mode"];
   readonly #vxlanPort: number;
@@ -91,7 +84,10 @@ export class FloodFilter {
   #ports: FloodPorts;
   #devices: readonly UnderlayDevice[] = [];
   #own: ReadonlySet<string> | undefined;
-  /** The revision of the rules. It increases three times per `leaseMs`, and each increase renews the rules' lease. */
+  /** Follows the host's addresses, which only the XDP program needs. `#own` is as of `#hostRevision`. */
+  readonly #hostChanges: Input<number> | undefined;
+  #hostRevision = 0;
+  /** The `leaseRevision` of the rules in the kernel. */
   #revision = -1;
   /** The table's counter `excess` at the last check. */
   #excess = 0;
@@ -114,6 +110,7 @@ export class FloodFilter {
     });
     this.#kernel = deps.kernel;
     this.#mode = mode;
+    this.#hostChanges = mode === "xdp" ? deps.kernel.changes(({ host }) => host) : undefined;
     this.#report = deps.event;
     this.#vxlanPort = port;
     this.#ports = { control: controlPort, vxlan: undefined };
@@ -190,8 +187,31 @@ export class FloodFilter {
     if (isFinal) void removeFloodFilter(this.#kernel);
   }
 
+  /** Looks for a flood, and has the filter written if it is outdated or its lease must be renewed. */
+  async #check(): Promise<void> {
+    if (this.#mode === "off") return;
+    if (this.#hostChanges !== undefined && this.#hostChanges.get() !== this.#hostRevision) {
+      this.#hostRevision = this.#hostChanges.get();
+      this.#own = undefined;
+      this.#changes.advance();
+    }
+    const wasDropping = this.#dropsUntil !== undefined;
+    await this.#detectFlood();
+    const hasFloodChanged = wasDropping !== (this.#dropsUntil !== undefined);
+    const isIncomplete = this.#problems.rules !== undefined || this.#missesGuard;
+    if (hasFloodChanged || isIncomplete || leaseRevision() !== this.#revision) this.#changes.advance();
+  }
+
+  /**
+   * The guard is the fast path's set of rules that accept VXLAN only from agreed peers. If it seemed absent, it may not
+   * have been written yet, or was briefly removed.
+   */
+  get #missesGuard(): boolean {
+    return this.#ports.vxlan === undefined && (this.#fastPath?.peers.length ?? 0) > 0;
+  }
+
   async #detectFlood(): Promise<void> {
-    const excess = (await listCounters(floodTable))?.get(floodCounters.excess)?.packets ?? 0;
+    const excess = (await readCounter(floodTable, floodCounters.excess))?.packets ?? 0;
     const now = performance.now();
     if (excess > 0 && excess !== this.#excess) {
       if (this.#dropsUntil === undefined) this.#report(event("warn", "flood-began"));
@@ -206,18 +226,15 @@ export class FloodFilter {
   /** Writes the filter to the kernel. The host works without it, so a failure is only recorded in `#problems`. */
   async #write(): Promise<void> {
     if (this.#mode === "off" || !this.#isComplete || this.#isClosed) return;
-    const revision = Math.floor((3 * performance.now()) / leaseMs);
-    // The guard is the fast path's set of rules that accept VXLAN only from agreed peers. Read it again if it seemed
-    // absent: it may not have been written yet, or was briefly removed.
-    const missesGuard = this.#ports.vxlan === undefined && (this.#fastPath?.peers.length ?? 0) > 0;
-    if (revision !== this.#revision || missesGuard) await this.#readGuard();
+    const revision = leaseRevision();
+    if (revision !== this.#revision || this.#missesGuard) await this.#readGuard();
     this.#revision = revision;
     if (this.#isClosed) return;
     const known = this.#known();
     if (this.#mode === "xdp") this.#writeXdp(known);
     try {
-      const table = floodRules(this.#ports, known, this.#dropsUntil !== undefined);
-      await this.#kernel.set(owner, { tables: [{ ...table, revision }] });
+      const table = floodRules(this.#ports, known, this.#dropsUntil !== undefined, revision);
+      await this.#kernel.set(owner, { tables: [table] });
       delete this.#problems.rules;
     } catch (error) {
       this.#problems.rules = (error as Error).message;

@@ -247,7 +247,7 @@ test("while bridged frames are not filtered, new containers are refused but runn
   expect(host.filterBridgedFrames).not.toHaveBeenCalled();
   await host.start(restricted("job", first, "a.example.com"));
   host.filterBridgedFrames.mockRejectedValue(new Error("no br_netfilter"));
-  for (const task of host.allowlists.tasks) await task.run(undefined as never);
+  for (const task of host.allowlists.tasks) await task.run();
   await pass();
   expect(host.warnings()).toEqual([expect.stringContaining("no br_netfilter")]);
   await expect(host.start(restricted("late", second, "a.example.com"))).rejects.toThrow("no br_netfilter");

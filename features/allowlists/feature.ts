@@ -11,7 +11,7 @@ import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { type Attachment, identityOf, startsClosed } from "../../host/containers/attachment.ts";
-import type { Task } from "../../host/system/periodic.ts";
+import { everyMsWhile, type Task } from "../../host/system/periodic.ts";
 import { allowlistOf, assertEnforceable, egressLabel } from "../containers/allowlist.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import type { MeshNames } from "../dns/mesh-names.ts";
@@ -62,7 +62,7 @@ const overflowShownMs: Millis = 3_600_000;
 export class HostAllowlists implements Feature {
   readonly name = "allowlists";
   readonly warningKind = "policy";
-  readonly tasks: readonly Task[] = [{ everyMs: checkBridgesEveryMs, run: async () => this.#bridgeChecks.advance() }];
+  readonly tasks: readonly Task[];
   readonly screen: AllowlistScreen;
   readonly rules: ResolvedRules;
   readonly #deps: Deps;
@@ -94,6 +94,8 @@ export class HostAllowlists implements Feature {
       inputs: { check },
       apply: ({ check }) => check !== false && deps.filterBridgedFrames(),
     });
+    const everyMs = everyMsWhile(checkBridgesEveryMs, rows, ({ length }) => length > 0);
+    this.tasks = [{ everyMs, run: async () => this.#bridgeChecks.advance() }];
     this.#reuse = new AddressReuse(deps, rows);
     this.screen = new AllowlistScreen(deps, (address) => this.#permissionsAt(address) !== undefined);
   }

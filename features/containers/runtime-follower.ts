@@ -7,12 +7,13 @@
 import { isDeepStrictEqual } from "node:util";
 import { BackgroundJobs } from "../../base/background-jobs.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
+import { Variable } from "../../base/input.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { dockerPartOf, isClosed } from "../../host/containers/attachment.ts";
 import type { Subscription } from "../../host/runtimes/docker.ts";
 import { atMost, coalesced } from "../../host/serialize.ts";
-import type { Task } from "../../host/system/periodic.ts";
+import { everyMsWhile, idleMs, type Task } from "../../host/system/periodic.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { ContainerNames } from "./container-names.ts";
 import type { ContainerSpec, NetworkSpec, RuntimeAdapter } from "./container-spec.ts";
@@ -47,17 +48,23 @@ export interface FollowerHooks {
 }
 
 /**
- * How often the follower tries to subscribe to its runtime. This is short because `weave launch` waits for Docker's
- * network. Without a runtime, an attempt costs one system call.
+ * How often the follower tries to subscribe to a runtime whose events it needs. This is short because `weave launch`
+ * waits for Docker's network.
  */
 const subscribeEveryMs: Millis = 1_000;
 const sweepEveryMs: Millis = 20_000;
 
 export class RuntimeFollower {
+  /** Whether the runtime's events are needed, but there is no subscription. */
+  readonly #lacksEvents = new Variable(false);
   readonly tasks: readonly Task[] = [
     // Start at once, because running containers may have closed ports and DNS queries that wait for the runtime's
     // report.
-    { everyMs: subscribeEveryMs, startsAtOnce: true, run: () => this.#keepSubscription() },
+    {
+      everyMs: everyMsWhile(subscribeEveryMs, this.#lacksEvents, Boolean, idleMs),
+      startsAtOnce: true,
+      run: () => this.#keepSubscription(),
+    },
     { everyMs: sweepEveryMs, startsAtOnce: true, run: () => this.#sweep() },
   ];
   readonly adapter: RuntimeAdapter;
@@ -84,6 +91,11 @@ export class RuntimeFollower {
     this.adapter = adapter;
     this.#sweeps = new BackgroundJobs(`the containers of ${adapter.runtime}`);
     deps.barrier.track(this.#sweeps);
+  }
+
+  /** Subscribes to the runtime's events without waiting for the next attempt. Call it if the runtime may have started. */
+  subscribe(): void {
+    if (this.#subscription === undefined) this.#keepSubscription().catch(() => ignoreError("subscription-is-retried"));
   }
 
   close(): void {
@@ -228,7 +240,9 @@ export class RuntimeFollower {
   readonly #keepSubscription = coalesced(async () => {
     const { clock } = this.#deps;
     const isWanted = () => !this.#hasEnded && this.adapter.needsEvents();
-    if (!isWanted()) return this.#unsubscribe();
+    const isNeeded = isWanted();
+    this.#lacksEvents.set(isNeeded && this.#subscription === undefined);
+    if (!isNeeded) return this.#unsubscribe();
     if (this.#subscription !== undefined || clock.now() < this.#subscribeAt) return;
     const subscription = await this.adapter.subscribe(
       (id) => void this.refresh(id),
@@ -236,9 +250,11 @@ export class RuntimeFollower {
     );
     this.#subscription = subscription;
     if (subscription === undefined || !isWanted()) return this.#unsubscribe();
+    this.#lacksEvents.set(false);
     void subscription.ended.then(() => {
       if (this.#subscription !== subscription) return;
       this.#subscription = undefined;
+      this.#lacksEvents.set(true);
       this.#subscribeAt = clock.now() + this.adapter.resubscribeAfterMs;
     });
     this.#hasMissedEvents = true;

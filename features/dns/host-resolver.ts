@@ -5,14 +5,16 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { ignoreError } from "../../base/ignored-errors.ts";
-import { derived, Revision } from "../../base/input.ts";
+import { derived, Revision, watchInputs } from "../../base/input.ts";
 import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
+import { idleMs } from "../../host/system/periodic.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { SystemdResolved } from "./platform.ts";
 
-const checkEveryMs: Millis = 2_000;
+/** How often systemd-resolved is checked. Nothing announces that it has started, or that its settings were reset. */
+const checkEveryMs: Millis = idleMs;
 const pauseMaxMs: Millis = 3_600_000;
 
 /**
@@ -21,7 +23,7 @@ const pauseMaxMs: Millis = 3_600_000;
  *   while the host has no DNS server, or no address from which to reach containers
  */
 export function hostResolverFeature(
-  context: Pick<FeatureContext, "clock" | "event" | "controllers">,
+  context: Pick<FeatureContext, "clock" | "event" | "controllers" | "kernel">,
   resolved: SystemdResolved,
   domainsOf: () => { readonly domain: string; readonly zones: readonly string[] } | undefined,
 ): Feature {
@@ -35,7 +37,9 @@ export function hostResolverFeature(
 
   const checks = new Revision();
   // The domains are read afresh each time, so the barrier sees a change that the next check has not noticed yet.
-  const read = { get: domainsOf, watch: (changed: () => void) => checks.watch(changed) };
+  // They mostly change with the host's addresses and routes.
+  const routes = context.kernel.changes((changed) => changed.routes);
+  const read = { get: domainsOf, watch: (changed: () => void) => watchInputs({ checks, routes }, changed) };
   const controller = context.controllers.add({
     name: "the settings of systemd-resolved",
     warningKind: "names",

@@ -8,7 +8,7 @@ import { apiError } from "../../api/error.ts";
 import type { NamesView, RegisteredName } from "../../api/names.ts";
 import { formatCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { derived, type Input, Revision } from "../../base/input.ts";
+import { derived, type Input, Revision, Variable } from "../../base/input.ts";
 import { type Ip, type Prefix, prefixContains } from "../../base/ip.ts";
 import { formatIpv6Prefix, ipv6Of } from "../../base/ipv6.ts";
 import { event } from "../../base/machine.ts";
@@ -18,7 +18,7 @@ import type { FromProcess } from "../../datapath/process-messages.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import { sandboxOf } from "../../host/containers/attachment.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
-import type { Task } from "../../host/system/periodic.ts";
+import { everyMsWhile, idleMs, type Task } from "../../host/system/periodic.ts";
 import { grantsNetwork } from "../../mesh/members/terms.ts";
 import type { DirectoryChange, DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import { routeOwner } from "../containers/owners.ts";
@@ -90,6 +90,7 @@ interface Indexed {
   readonly isConfined: boolean;
 }
 
+/** How often the server tries again to listen at an address that has failed. */
 const listenEveryMs: Millis = 2_000;
 const expireEveryMs: Millis = 60_000;
 /** How long the list of the host's addresses is cached. With many containers, reading it takes milliseconds. */
@@ -98,8 +99,9 @@ const ownAddressesFreshMs: Millis = 5_000;
 export class MeshNames {
   readonly name = "names";
   readonly warningKind = "names";
+  readonly #hasListenFailed = new Variable(false);
   readonly tasks: readonly Task[] = [
-    { everyMs: listenEveryMs, run: async () => this.#listen() },
+    { everyMs: everyMsWhile(listenEveryMs, this.#hasListenFailed, Boolean, idleMs), run: async () => this.#listen() },
     { everyMs: expireEveryMs, run: async () => this.server.resolvedNames.expire() },
   ];
   readonly server: DnsServer;
@@ -507,6 +509,7 @@ export class MeshNames {
     if (!this.#isServing) return;
     const before = this.#listening;
     this.#listening = this.server.transport.listen(this.#options.listenAt);
+    this.#hasListenFailed.set(Object.keys(this.#listening.failures).length > 0);
     for (const [address, reason] of Object.entries(this.#listening.failures))
       if (reason !== before.failures[address]) this.#deps.event(event("warn", "names-not-served", { address, reason }));
   }

@@ -10,7 +10,6 @@ import type { Controller } from "../../base/controller.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { type Attachment, sandboxOf } from "../../host/containers/attachment.ts";
-import type { KernelChanges } from "../../host/kernel/watch.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import { idOf } from "../containers/endpoint-row.ts";
@@ -29,7 +28,8 @@ import type { DockerPlatform } from "./platform.ts";
 import { type DockerOverlay, dockerOverlay } from "./plugin.ts";
 import { DockerResolvers } from "./resolvers.ts";
 
-const checkEveryMs: Millis = 1_000;
+/** The minimum time between two checks of Docker's firewall rules. */
+const rulesPauseMs: Millis = 1_000;
 /**
  * The longest time for which DNS responses wait until Docker has reported all containers. One container that Docker
  * does not report must not stall the queries of the others.
@@ -59,8 +59,9 @@ export class HostDocker implements Feature {
   readonly #dnsTakeOver: Controller;
   readonly #networksFollower: Controller;
   readonly #creations = new BackgroundJobs("the mesh's networks for those of Docker");
-  /** Whether Docker's own firewall rules are missing. Undefined if that has not been checked since Docker started. */
-  #areRulesGone: boolean | undefined;
+  readonly #rulesCheck: Controller;
+  /** Whether Docker's own firewall rules are missing. */
+  #areRulesGone = false;
   /** Whether the containers that were already running at the router's launch have been inspected. */
   #hasReadAll = false;
 
@@ -112,16 +113,17 @@ export class HostDocker implements Feature {
       inputs: { starts, networkChanges },
       apply: () => adapter.isUp && Promise.all([adapter.networks.including([]), context.allowForwarding()]),
     });
-    starts.watch(() => {
-      this.#areRulesGone = undefined;
+    this.#rulesCheck = context.controllers.add({
+      name: "the check of Docker's firewall rules",
+      warningKind: this.warningKind,
+      enforces: [],
+      inputs: { starts, rules: context.kernel.changes(({ rules }) => rules) },
+      apply: () => this.#checkRules(),
+      pauseMs: rulesPauseMs,
     });
     adapter.watchNewNetworks((id) => this.#followNewNetwork(id));
     context.barrier.track(this.#creations);
-    this.tasks = [
-      ...this.#overlay.follower.tasks,
-      ...(this.#dns ? [this.#dns.redirection.task] : []),
-      { everyMs: checkEveryMs, run: (changed) => this.#checkRules(changed) },
-    ];
+    this.tasks = [...this.#overlay.follower.tasks, ...(this.#dns ? [this.#dns.redirection.task] : [])];
   }
 
   async begin(): Promise<void> {
@@ -129,7 +131,12 @@ export class HostDocker implements Feature {
     await (this.#dns?.redirection.begin() ?? removeDockerDns(this.#context.kernel));
     await this.#dnsTakeOver.start();
     await this.#networksFollower.start();
+    await this.#rulesCheck.start();
     await this.#network.begin();
+    // A starting dockerd opens its socket, and then creates its bridge, its rules or its containers' interfaces.
+    this.#context.kernel.watch(
+      ({ interfaces, rules }) => void ((interfaces || rules) && this.#overlay.follower.subscribe()),
+    );
     this.#overlay.deferredStarts.begin();
     this.#hasReadAll = !this.#hasContainers();
   }
@@ -228,9 +235,8 @@ export class HostDocker implements Feature {
     await this.#overlay.networks.create(name, subnet);
   }
 
-  async #checkRules({ rules }: KernelChanges): Promise<void> {
-    const { adapter } = this.#overlay;
-    if (adapter.isUp && (rules || this.#areRulesGone === undefined))
-      this.#areRulesGone = (await this.#overlay.platform.areRulesMissing()) && adapter.files.writesRules();
+  async #checkRules(): Promise<void> {
+    const { adapter, platform } = this.#overlay;
+    this.#areRulesGone = adapter.isUp && (await platform.areRulesMissing()) && adapter.files.writesRules();
   }
 }

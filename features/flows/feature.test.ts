@@ -100,7 +100,7 @@ async function launch(disk = { text: undefined as string | undefined, isFull: fa
       (await flows.week("self")).hosts.flatMap((own) => own.flows.map(({ from }) => String(from.name))).sort(),
     async runTasks(afterMs: number) {
       await pass(afterMs);
-      for (const task of flows.tasks) await task.run(undefined as never);
+      for (const task of flows.tasks) await task.run();
     },
   };
 }

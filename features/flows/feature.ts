@@ -4,6 +4,7 @@
  * rules change, so that one reading does not mix packets from before and after the change. Each reading goes to
  * the table of the last hour, and to the record of the last week.
  */
+
 import { apiError } from "../../api/error.ts";
 import type { FlowRecordsView, FlowRecordView, FlowsView, ProbesRequest } from "../../api/mesh-map.ts";
 import type { Handlers } from "../../api/routes.ts";
@@ -13,7 +14,7 @@ import { cached } from "../../base/cached.ts";
 import type { Controller } from "../../base/controller.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
-import { Revision } from "../../base/input.ts";
+import { Revision, Variable } from "../../base/input.ts";
 import { parseIp } from "../../base/ip.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
@@ -22,7 +23,7 @@ import type { AnnouncedProbe, PageQuestion } from "../../gossip/survey/wire.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { dnsPort, serverPorts } from "../../host/filter/dns-ports.ts";
 import { oneAtATime } from "../../host/serialize.ts";
-import type { Task } from "../../host/system/periodic.ts";
+import { everyMsWhile, idleMs, type Task } from "../../host/system/periodic.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { FeatureContext } from "../feature.ts";
 import { AnnouncedProbes } from "./announced-probes.ts";
@@ -72,9 +73,13 @@ interface Deps
 export class HostFlows {
   readonly name = "flows";
   readonly warningKind = "policy";
+  readonly #hasTraffic = new Variable(true);
   readonly tasks: readonly Task[] = [
     { everyMs: readEveryMs, run: () => this.#readIfCounting() },
-    { everyMs: paceMs, run: () => this.#reader.pace() },
+    {
+      everyMs: everyMsWhile(paceMs, this.#hasTraffic, Boolean, idleMs),
+      run: async () => this.#hasTraffic.set(await this.#reader.pace()),
+    },
     { everyMs: keepEveryMs, run: () => this.#keep() },
   ];
   readonly handlers: Pick<Handlers, Extract<keyof Handlers, `${string} /v1/flows${string}`>> = {

@@ -33,6 +33,8 @@ interface Deps extends Pick<FeatureContext, "kernel" | "event" | "clock"> {
 
 /** The packets per second above which the host samples. Counting every packet at this rate takes 1% of a processor. */
 const allCountedMax = 20_000;
+/** The packets per second up to which a host counts as quiet. */
+const quietMax = 100;
 /** The length of a sample. On a busy host, all packets are counted only for this long after each call of `pace`. */
 const sampleMs: Millis = 150;
 const IPPROTO_TCP = 6;
@@ -99,21 +101,23 @@ export class FlowReader {
   /**
    * Measures the host's packet rate, and switches between counting all packets and sampling. On a busy host each call
    * counts the packets of a short interval as a sample (RFC 5475, 5.1). Call this method every few seconds.
+   * Returns false if the host is so quiet that the next call may come later.
    */
-  async pace(): Promise<void> {
-    if (this.problem !== "") return;
+  async pace(): Promise<boolean> {
+    if (this.problem !== "") return false;
     const passed = { at: this.#deps.clock.now(), packets: this.#deps.platform.countAttachedPackets() };
     const before = this.#passed;
     this.#passed = passed;
-    if (before === undefined) return;
+    if (before === undefined) return true;
     const perSecond = (1_000 * (passed.packets - before.packets)) / (passed.at - before.at);
     const isSampling = this.#packets !== "all";
     // The threshold for leaving sampling is lower (hysteresis), so that the mode does not change at each check.
     const isBusy = perSecond > (isSampling ? allCountedMax / 2 : allCountedMax);
-    if (!(await this.#hasHostChanged()) && !isBusy && !isSampling) return;
+    if (!(await this.#hasHostChanged()) && !isBusy && !isSampling) return perSecond > quietMax;
     await this.#serialize(async () => {
       if (!this.#hasEnded) await (isBusy ? this.#sample() : this.#count("all")).catch(() => this.begin());
     });
+    return true;
   }
 
   async #hasHostChanged(): Promise<boolean> {

@@ -19,7 +19,6 @@ import { abridged, abridgedLines } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
-import type { KernelChanges } from "../../host/kernel/watch.ts";
 import type { Rule } from "../../host/nftables/rules.ts";
 import { coalesced, oneAtATime } from "../../host/serialize.ts";
 import type { Task } from "../../host/system/periodic.ts";
@@ -48,7 +47,7 @@ const namedMax = 3;
 export class Networks implements Feature {
   readonly name = "networks";
   readonly warningKind = "networks";
-  readonly tasks: readonly Task[] = [{ everyMs: sweepEveryMs, run: (changed) => this.#sweep(changed) }];
+  readonly tasks: readonly Task[] = [{ everyMs: sweepEveryMs, run: () => this.#sweep() }];
   readonly handlers: Partial<Handlers> = {
     "GET /v1/networks": () => this.list(),
     "POST /v1/networks": async ({ name, subnet, ipv6 }, signal) => {
@@ -69,6 +68,10 @@ export class Networks implements Feature {
    */
   readonly declaring: Feature = { name: "networks' declarations", begin: () => this.#declarer.start() };
   readonly #declarer: Controller;
+  /** Follows the host's interfaces, from the first sweep of a separate network on. */
+  #interfaceChanges: Input<number> | undefined;
+  /** The value of `#interfaceChanges` at the last complete sweep. */
+  #sweptRevision: number | undefined;
   readonly #deps: FeatureContext;
   readonly #options: NetworksOptions;
   readonly #platform: Pick<NetworksPlatform, "isDockerRunning">;
@@ -444,11 +447,15 @@ export class Networks implements Feature {
     await this.#notify();
   }
 
-  async #sweep({ interfaces }: KernelChanges): Promise<void> {
-    if (!interfaces || this.here().length === 1) return;
+  async #sweep(): Promise<void> {
+    if (this.here().length === 1) return;
+    this.#interfaceChanges ??= this.#deps.kernel.changes(({ interfaces }) => interfaces);
+    const revision = this.#interfaceChanges.get();
+    if (revision === this.#sweptRevision) return;
     await this.#serialize(() => this.#removeUnused());
     // Rewrite the isolation rules, because they depend on whether Docker runs, and it may have started.
     await this.#serialize(() => this.#isolate());
+    this.#sweptRevision = revision;
   }
 
   /** Sets which connections the host may route between networks. @throws HOST_NFTABLES_REFUSED */

@@ -4,7 +4,7 @@
  */
 import type { Controller } from "../../base/controller.ts";
 import { fallBackTo, ignoreError } from "../../base/ignored-errors.ts";
-import { derived, type Input, Revision, watchInputs } from "../../base/input.ts";
+import { derived, type Input, Revision, Variable, watchInputs } from "../../base/input.ts";
 import { abridged, areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
@@ -53,6 +53,9 @@ export class DomainRules {
   readonly #enforcement: ReturnType<PolicyDeps["platform"]["enforcementOf"]>;
   /** Advances when the kernel may no longer have what was written. */
   readonly #repairs = new Revision();
+  readonly #needsBridgedFrames = new Variable(false);
+  /** Whether the domain needs br_netfilter, so that `checkBridges` has work. */
+  readonly needsBridgedFrames: Input<boolean> = this.#needsBridgedFrames;
   readonly #compiler = new Compiler();
   /**
    * The cache keys of the endpoints whose guard rules (group-guard.ts) are in force. Undefined if these rules must be
@@ -172,7 +175,8 @@ export class DomainRules {
   }
 
   async #filterBridgedFrames(): Promise<void> {
-    if (!this.#domain.alwaysFiltersBridge && !this.isFiltering) return;
+    this.#needsBridgedFrames.set(this.#domain.alwaysFiltersBridge || this.isFiltering);
+    if (!this.#needsBridgedFrames.get()) return;
     await this.#listener.beforeTracking();
     await this.#deps.platform.filterBridgedFrames();
   }

@@ -22,7 +22,7 @@ import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
-import type { Task } from "../../host/system/periodic.ts";
+import { everyMsWhile, type Task } from "../../host/system/periodic.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import { ineffectivePodLabelError } from "../containers/weave-labels.ts";
 import { ResolvedRules } from "../dns/resolved-rules.ts";
@@ -73,10 +73,7 @@ const retainEveryMs: Millis = 60_000;
 export class HostPolicy {
   readonly name = "policy";
   readonly warningKind = "policy";
-  readonly tasks: readonly Task[] = [
-    { everyMs: checkBridgesEveryMs, run: () => this.#inBoth((rules) => rules.checkBridges()) },
-    { everyMs: retainEveryMs, run: () => this.#mesh.resolved.retainConnected(this.#mesh.rows()) },
-  ];
+  readonly tasks: readonly Task[];
   /** Keeps the rules with `domainNames` in step with the DNS responses. */
   readonly resolvedRules: ResolvedRules;
   readonly policies: DomainPolicies;
@@ -132,6 +129,13 @@ export class HostPolicy {
     this.#clusterRules = new DomainRules(this.#cluster, pods, deps, listener);
     this.#meshRules = new DomainRules(this.#mesh, containers, deps, listener);
     this.resolvedRules = this.#createResolvedRules();
+    this.tasks = [
+      ...[this.#clusterRules, this.#meshRules].map((rules) => ({
+        everyMs: everyMsWhile(checkBridgesEveryMs, rules.needsBridgedFrames),
+        run: () => rules.checkBridges(),
+      })),
+      { everyMs: retainEveryMs, run: () => this.#mesh.resolved.retainConnected(this.#mesh.rows()) },
+    ];
     deps.barrier.track(this.#forgetting);
   }
 

@@ -8,7 +8,7 @@ import { withReading } from "../../base/metric.ts";
 import { shuffled } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
-import type { Task } from "../../host/system/periodic.ts";
+import { everyMsWhile, type Task } from "../../host/system/periodic.ts";
 import type { Containers } from "../containers/containers.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import { withoutDomain } from "../dns/answer.ts";
@@ -43,18 +43,20 @@ export const checkHostsEveryMs: Millis = 2_000;
 const repairEveryMs: Millis = 3_000;
 const expireEveryMs: Millis = 600_000;
 
+const hasServices = ({ all }: ServiceTable) => all.length > 0;
+
 export class Services implements Feature {
   readonly name = "Services";
   readonly warningKind = "names";
+  readonly #table = new Variable(new ServiceTable([]));
   readonly tasks: readonly Task[] = [
-    { everyMs: checkHostsEveryMs, run: async () => this.#checkHosts() },
-    { everyMs: repairEveryMs, run: () => this.#repairClients() },
+    { everyMs: everyMsWhile(checkHostsEveryMs, this.#table, hasServices), run: async () => this.#checkHosts() },
+    { everyMs: everyMsWhile(repairEveryMs, this.#table, hasServices), run: () => this.#repairClients() },
     { everyMs: expireEveryMs, run: async () => this.#expire() },
   ];
   readonly handlers = { "GET /v1/services": () => serviceViewsOf(this.#table.get(), this.#deps) };
   /** The range from which this host takes service addresses. */
   readonly block: Cidr;
-  readonly #table = new Variable(new ServiceTable([]));
   /** All services that this host knows. Clients' rules follow it in the background, within the barrier. */
   readonly table: Input<ServiceTable> = this.#table;
   readonly #deps: ServicesDeps;
@@ -215,7 +217,7 @@ export class Services implements Feature {
 
   /** Restores the rules in the containers that can remove them. */
   async #repairClients(): Promise<void> {
-    if (this.#table.get().all.length === 0) return;
+    if (!hasServices(this.#table.get())) return;
     for (const { hostInterface, networkStack } of this.#deps.endpoints.all())
       if (networkStack !== "plain") await this.#translation.repair(hostInterface);
   }

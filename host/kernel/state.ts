@@ -177,6 +177,8 @@ export interface TableSpec extends Table {
 export interface SetSpec extends NamedSet {
   /** If absent, the reconciler leaves the elements alone, because packets or the owner's transactions fill the set. */
   readonly elements?: readonly Element[] | undefined;
+  /** Changing this value makes the reconciler write all elements again, which renews their timeout. */
+  readonly revision?: number;
 }
 
 export interface ChainSpec {

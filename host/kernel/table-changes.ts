@@ -8,7 +8,7 @@ import type { SetSpec, TableSpec } from "./state.ts";
 /** The names of a table's chains and sets, for a table whose rules and elements are unknown. */
 export interface Names {
   readonly chains: readonly { readonly name: string; readonly rules?: undefined }[];
-  readonly sets: readonly { readonly name: string; readonly elements?: undefined }[];
+  readonly sets: readonly { readonly name: string; readonly elements?: undefined; readonly revision?: undefined }[];
 }
 
 /**
@@ -25,7 +25,8 @@ export function addTableChanges(to: Transaction, present: TableSpec | Names | un
   for (const { name, hook } of changedChains) to.addChain(name, hook);
   for (const set of wanted.sets ?? []) {
     if (!known || !sets.has(set.name)) to.addSet(set);
-    changeElements(to, set, sets.get(set.name)?.elements);
+    const before = sets.get(set.name);
+    changeElements(to, set, before?.revision === set.revision ? before?.elements : undefined);
     sets.delete(set.name);
   }
   for (const { name, rules } of changedChains) to.replaceRules(name, rules);

@@ -170,6 +170,16 @@ export async function listCounters(table: Table, netns?: string): Promise<Readon
   return new Map(all.map(({ name, packets, bytes }) => [name, { packets, bytes }]));
 }
 
+/** Reads one named counter, without a dump of the others. Returns undefined if there is no such table or counter. */
+export async function readCounter(table: Table, name: string, netns?: string): Promise<Counts | undefined> {
+  const question = inTable(get.object, table, (to) => {
+    to.text(nfta.obj.name, fullNameIn(table, name));
+    to.u32(nfta.obj.type, counterObject);
+  });
+  const [message] = (await listed({ ...question, isOne: true }, netns)) ?? [];
+  return message && countsIn(message.attributes.nested(nfta.obj.data));
+}
+
 /** Lists the elements of a set or map. Returns undefined if there is no such table or set. */
 export async function listElements(
   table: Table,

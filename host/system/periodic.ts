@@ -1,63 +1,97 @@
 /**
- * Tasks that a router repeats, because other programs change the host's network too. Reading the kernel's state starts
- * programs, which costs an idle host more than everything else in the router. So each task is told what has changed in
- * the kernel, and decides whether it needs to read that state.
+ * Tasks that a router repeats, for state whose changes nothing announces. Waking up costs an idle router more than most
+ * tasks do, so tasks share their wake-ups, and a task runs more often than `idleMs` only while it has work
+ * (docs/design/router.md#an-idle-router).
  */
 import { WeaveError } from "../../base/error.ts";
+import { derived, type Input } from "../../base/input.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
-import type { Clock, Millis } from "../../base/time.ts";
-import { everythingChanged, type KernelChanges, type KernelWatch } from "../kernel/watch.ts";
+import { getOrCreate } from "../../base/maps.ts";
+import { type Clock, type Millis, never } from "../../base/time.ts";
 
 export interface Task {
-  /** The pause from the end of one run to the start of the next, rounded to half a second. Use at least a second. */
-  readonly everyMs: Millis;
+  /**
+   * The pause from the end of one run to the start of the next: a multiple of `idleMs`, or fewer whole seconds. A pause
+   * that is an input takes effect as soon as it shrinks, and `never` suspends the task.
+   */
+  readonly everyMs: Millis | Input<Millis>;
   /** The first run does not wait for `everyMs`. */
   readonly startsAtOnce?: boolean;
-  /** Runs the task once. `changed` has the kernel's changes since the last successful run. */
-  run(changed: KernelChanges): Promise<void>;
+  run(): Promise<void>;
 }
 
-/**
- * Runs start at multiples of this time. So do the heartbeats of connections, so an idle router wakes up once for all of
- * them.
- */
-const spacingMs: Millis = 500;
+/** The interval at which an idle router wakes up for its tasks. */
+export const idleMs: Millis = 5_000;
+
+/** Returns a pause for a task that runs every `everyMs` while `hasWork` holds for `input`, and otherwise every `elseMs`. */
+export function everyMsWhile<Value>(
+  everyMs: Millis,
+  input: Input<Value>,
+  hasWork: (value: Value) => boolean = Boolean,
+  elseMs: Millis = never,
+): Input<Millis> {
+  return derived({ value: input }, ({ value }) => (hasWork(value) ? everyMs : elseMs));
+}
 
 interface TaskDeps {
   readonly clock: Pick<Clock, "now" | "after">;
-  readonly watchKernel: () => KernelWatch;
   readonly report: (event: EventOutput) => void;
 }
 
-/** Repeats each task until `signal` aborts. A failure is logged, and the next run is told that everything changed. */
-export function startTasks(tasks: readonly Task[], deps: TaskDeps, signal: AbortSignal): void {
-  for (const task of tasks) startTask(task, deps, signal);
-}
+/** Repeats each task until `signal` aborts. A failure is logged. */
+export function startTasks(tasks: readonly Task[], { clock, report }: TaskDeps, signal: AbortSignal): void {
+  /** The runs that wait, by their time. Each time has one timer. */
+  const due = new Map<Millis, Set<() => void>>();
 
-function startTask(task: Task, { clock, watchKernel, report }: TaskDeps, signal: AbortSignal): void {
-  const watch = watchKernel();
-  let isComplete = false;
-  const run = async () => {
-    if (signal.aborted) return;
-    const taken = watch.take();
-    const changed = isComplete ? taken : everythingChanged;
-    isComplete = true;
-    try {
-      await task.run(changed);
-    } catch (error) {
-      isComplete = false;
-      // End the task silently if the router is shutting down: it refuses requests before it stops its tasks.
-      if (error instanceof WeaveError && error.code === "API_ROUTER_ENDING") return;
-      const code = error instanceof WeaveError ? error.code : "none";
-      report(event("warn", "task-failed", { reason: (error as Error).message, code }));
-    }
-    runLater();
-  };
-  const runLater = () => {
+  /** Schedules `run` at the shared time that is nearest to `pauseMs` from now. Returns a function that cancels it. */
+  function schedule(pauseMs: Millis, run: () => void): () => void {
     const now = clock.now();
-    const dueAt = Math.round((now + task.everyMs) / spacingMs) * spacingMs;
-    clock.after(Math.ceil(dueAt - now), () => void run());
-  };
-  if (task.startsAtOnce) void run();
-  else runLater();
+    const spacingMs = pauseMs < idleMs ? 1_000 : idleMs;
+    const at = Math.round((now + pauseMs) / spacingMs) * spacingMs;
+    const runs = getOrCreate(due, at, () => {
+      clock.after(Math.ceil(at - now), () => {
+        due.delete(at);
+        for (const one of runs) one();
+      });
+      return new Set();
+    });
+    runs.add(run);
+    return () => runs.delete(run);
+  }
+
+  function start(task: Task): void {
+    const { everyMs } = task;
+    /** The pause that has begun. Undefined while the task runs. */
+    let pause: { readonly ms: Millis; readonly cancel?: () => void } | undefined;
+    const pauseMs = () => (typeof everyMs === "number" ? everyMs : everyMs.get());
+    const runLater = () => {
+      const ms = pauseMs();
+      pause = ms === never ? { ms } : { ms, cancel: schedule(ms, () => void run()) };
+    };
+    const run = async () => {
+      pause = undefined;
+      if (signal.aborted) return;
+      try {
+        await task.run();
+      } catch (error) {
+        // End the task silently if the router is shutting down: it refuses requests before it stops its tasks.
+        if (error instanceof WeaveError && error.code === "API_ROUTER_ENDING") return;
+        const code = error instanceof WeaveError ? error.code : "none";
+        report(event("warn", "task-failed", { reason: (error as Error).message, code }));
+      }
+      runLater();
+    };
+    // A longer pause waits for the next run, so an input that keeps changing cannot starve the task.
+    const shortenPause = () => {
+      if (pause === undefined || pauseMs() >= pause.ms) return;
+      pause.cancel?.();
+      runLater();
+    };
+    // Read the input after the code that changed it has finished, so that it does not see half of a change.
+    if (typeof everyMs !== "number") everyMs.watch(() => queueMicrotask(shortenPause));
+    if (task.startsAtOnce) void run();
+    else runLater();
+  }
+
+  for (const task of tasks) start(task);
 }

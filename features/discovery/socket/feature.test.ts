@@ -2,7 +2,6 @@
 import { expect, test } from "vitest";
 import { runPaths } from "../../../api/paths.ts";
 import { Revision, Variable } from "../../../base/input.ts";
-import { everythingChanged } from "../../../host/kernel/watch.ts";
 import type { Listing } from "../listing.ts";
 import { discoverySocketFeature } from "./feature.ts";
 import type { Mounting } from "./mounts.ts";
@@ -25,7 +24,7 @@ function launch() {
   });
   /** Runs the periodic check, and returns the warnings. */
   const check = async (times = 1) => {
-    for (let done = 0; done < times; done++) await feature.tasks?.[0]?.run(everythingChanged);
+    for (let done = 0; done < times; done++) await feature.tasks?.[0]?.run();
     return feature.warnings?.();
   };
   return { machine, listings, endpoints, check };

@@ -1,11 +1,15 @@
 /**
- * The budget for the traffic of idle hosts, which users pay for on mobile links and in clouds. The kernel counts what all hosts
+ * The budgets of idle hosts: wake-ups, and traffic, which users pay for on mobile links and in clouds.
+ * The kernel counts what all hosts
  * send, with IP headers. A mesh that is still settling, or a busy machine, only adds traffic. So the test waits for a period that
  * is within the budget, and a router that sends more at rest never has one.
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
+import { processesOf } from "../../../weave-cli/lab/host-process.ts";
+import { hostNamed, readLab } from "../../../weave-cli/lab/state.ts";
 import { underlayInterface } from "../../../weave-cli/lab/underlay.ts";
+import { mainThreadWakeUpsOf } from "../../bench/process-usage.ts";
 import { isFull } from "../support/container-lab.ts";
 import { type MeshLab, meshLab } from "../support/mesh-lab.ts";
 
@@ -68,6 +72,24 @@ async function idleRate(lab: MeshLab): Promise<Bytes> {
   }
 }
 
+/**
+ * How often the main threads of a host's router and datapath process may wake up in a minute, with two peers. The
+ * datapath's main thread wakes for each report. One poll each second exceeds the budget.
+ */
+const wakeUpBudget = { router: 100, datapath: 20 } as const;
+
+/** The wake-ups in a minute of one process of h1, in the first period that is within the budget, or else in the last one. */
+async function idleWakeUps(lab: MeshLab, role: keyof typeof wakeUpBudget): Promise<number> {
+  const [process] = await processesOf(hostNamed(await readLab(lab.name), "h1"), role);
+  const count = () => mainThreadWakeUpsOf(process?.pid ?? expect.fail(`h1 has no ${role} process`));
+  for (const began = performance.now(); ; ) {
+    const [before, since] = [count(), performance.now()];
+    await sleep(sampleEveryMs);
+    const rate = (60_000 * (count() - before)) / (performance.now() - since);
+    if (rate <= wakeUpBudget[role] || performance.now() > began + patienceMs) return rate;
+  }
+}
+
 describe.concurrent.each(isFull ? [3, 20] : [3])("%i idle hosts", (hosts) => {
   const lab = meshLab({ hosts, containers: 0 });
 
@@ -79,4 +101,13 @@ describe.concurrent.each(isFull ? [3, 20] : [3])("%i idle hosts", (hosts) => {
       expect(rate[protocol], what).toBeGreaterThan(leastShare * budget[protocol]);
     }
   });
+
+  if (hosts === 3)
+    test("wake up no more often than the budget, and are still ready", { timeout: 2 * patienceMs }, async () => {
+      for (const role of ["datapath", "router"] as const)
+        expect(await idleWakeUps(lab, role), role).toBeLessThanOrEqual(wakeUpBudget[role]);
+      // An idle datapath process reports so rarely that it would count as hung, unless the router asks it.
+      for (let second = 0; second < 6; second++, await sleep(1_000))
+        expect((await lab.client("h1").call("GET /v1/ready")).checks.filter(({ ok }) => !ok)).toEqual([]);
+    });
 });

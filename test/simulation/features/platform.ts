@@ -35,7 +35,7 @@ const absentPodman: PodmanProgram = {
 };
 
 /** `router` is still under construction, so the platform may use it only when it is called. */
-export function simulatedPlatform(site: SiteView, router: RouterView, watchKernel: Platform["watchKernel"]): Platform {
+export function simulatedPlatform(site: SiteView, router: RouterView): Platform {
   const { machine, world, runtimes } = site;
   const { inKernel } = router;
   const unixMs = () => Math.floor(unixStartMs + world.skippedMs + world.time.now);
@@ -115,7 +115,6 @@ export function simulatedPlatform(site: SiteView, router: RouterView, watchKerne
       unixMs,
     },
     sources: { outsideAddresses: () => inKernel(() => ({ addresses: [], networks: [] })) },
-    watchKernel,
     bridgeProblem: async () => undefined,
     restAfterWork() {},
   };

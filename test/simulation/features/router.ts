@@ -68,7 +68,7 @@ export class FeatureRouter {
       cache: { flush: () => void (drive.isAlive && host.disk.flush()) },
       clock,
       report,
-      platform: simulatedPlatform(site, this, inModel.watchKernel),
+      platform: simulatedPlatform(site, this),
     });
     this.#composition = composition;
     // As `bringUpNetwork`.
