@@ -30,7 +30,7 @@ const unitSlow = [
   "test/map/page.test.ts",
   "test/simulation/{bad-days,large-mesh,mixed-seeds,mutants,server-off}.test.ts",
   "test/runner/run-projects.test.ts",
-  "test/scale/scale.test.ts",
+  "test/scale/{metered,scale}.test.ts",
   "weave-cli/installation/shells.test.ts",
 ];
 const unitTests = globSync("**/*.test.ts", {

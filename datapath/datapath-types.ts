@@ -32,6 +32,8 @@ export interface OverlayPeer extends FastPathPeer {
   readonly outbound?: boolean | undefined;
   /** Whether the control connection runs inside the UDP session with the peer, instead of over TCP. */
   readonly byDatagrams?: boolean;
+  /** Whether the peer has a low connection limit, and so chooses by itself which paths it keeps open. */
+  readonly isSelective?: boolean | undefined;
 }
 
 export interface Overlay {

@@ -6,7 +6,7 @@
  * The hosts form a circle in the order of their keys. Among the hosts to which it has no TCP control connection, each
  * host chooses the next, the previous and the opposite host. So both ends mostly choose the same paths, and these paths
  * connect all hosts. When hole punching fails, the search continues in the same direction, and the failed peer is tried
- * again at growing intervals.
+ * again at growing intervals. A peer with a low connection limit is left out, because it pays for each path.
  *
  * Pure; O(peers log peers) for a change of the overlay, O(1) otherwise.
  */
@@ -35,7 +35,7 @@ export class KeptPaths {
 
   setPeers(self: PeerKey, peers: Iterable<ControlPeer>): void {
     const sorted = [...peers]
-      .filter(({ peer }) => !hasOrdinaryLink(peer))
+      .filter(({ peer }) => !hasOrdinaryLink(peer) && !peer.isSelective)
       .sort((a, b) => (a.peer.key < b.peer.key ? -1 : 1));
     const circle = [...sorted.filter(({ peer }) => peer.key > self), ...sorted.filter(({ peer }) => peer.key < self)];
     const opposite = circle.length >> 1;

@@ -16,6 +16,7 @@ import { randomFraction } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
 import { authorOf } from "../gossip/signed-record.ts";
 import type { Connection } from "./connections/connection.ts";
+import { isLowerLimit, isSelective } from "./connections/connection-choice.ts";
 import type { Fence } from "./fence.ts";
 import type { MeshDeps, MeshOptions, MeshOutput, TopologyView } from "./mesh-types.ts";
 import { OwnRecord } from "./own-record.ts";
@@ -57,9 +58,10 @@ export class KnownMesh {
   readonly #deps: KnownMeshDeps;
   readonly #self: PeerKey;
   readonly #defaultPort: number;
+  readonly #connectionLimit: number;
   readonly #active: ReadonlyMap<PeerKey, Connection>;
   /** Routes avoid confined hosts, which could drop the handshakes and records of networks that they are not in. */
-  readonly #graph = new LinkGraph((peer) => this.#deps.isConfined?.(peer) === true);
+  readonly #graph = new LinkGraph((peer) => this.isConfined(peer));
   /** New neighbours whose record we publish with ours, because no other host can have it yet. */
   readonly #introduce = new Set<PeerKey>();
   /** For each peer whose datapath still answers: when its router was last known to be gone (see `routerAway`). */
@@ -86,6 +88,7 @@ export class KnownMesh {
     this.#deps = deps;
     this.#self = options.identity.key;
     this.#defaultPort = options.port;
+    this.#connectionLimit = options.connectionLimit;
     this.#active = active;
     this.#restartWindowMs = options.restartWindowMs;
     this.own = new OwnRecord(deps, options);
@@ -166,6 +169,24 @@ export class KnownMesh {
     return this.topology.records.get(peer)?.linked.length ?? 0;
   }
 
+  isConfined(peer: PeerKey): boolean {
+    return this.#deps.isConfined?.(peer) === true;
+  }
+
+  /** Whether the peer is reachable and chooses its own neighbours, so that this host should not dial it. */
+  isSelective(peer: PeerKey): boolean {
+    return this.reaches(peer) && isSelective(this.#limitOf(peer), this.#connectionLimit, this.#routes.reached);
+  }
+
+  /** Whether the peer is reachable and has a higher connection limit than this host. */
+  hasHigherLimit(peer: PeerKey): boolean {
+    return this.reaches(peer) && isLowerLimit(this.#connectionLimit, this.#limitOf(peer));
+  }
+
+  #limitOf(peer: PeerKey): number {
+    return this.topology.records.get(peer)?.connectionLimit ?? 0;
+  }
+
   /** Whether our own topology record lists a link to the peer. The link may date from before our restart. */
   wasLinked(peer: PeerKey): boolean {
     return this.own.remoteOf(peer) !== undefined;
@@ -238,7 +259,7 @@ export class KnownMesh {
   }
 
   /**
-   * Removes a stale link after a refusal has shown that both routers run, but one has no room or need for the other.
+   * Removes a stale link whose connection will not return, because one end has no room or need for the other.
    * The link stays if the topology shows no other path to the peer.
    */
   dropStaleLink(peer: PeerKey): void {
@@ -444,6 +465,7 @@ export class KnownMesh {
   #deriveView(): TopologyView {
     return topologyViewOf({
       self: this.#self,
+      connectionLimit: this.#connectionLimit,
       nameOf: this.#deps.nameOf,
       records: this.topology.records,
       routes: this.#routes,

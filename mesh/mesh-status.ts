@@ -4,6 +4,7 @@
  * stays visible meanwhile.
  */
 import { formatEndpoint } from "../base/address.ts";
+import type { PeerKey } from "../base/host-id.ts";
 import { linkAddress } from "../base/link-address.ts";
 import type { Millis } from "../base/time.ts";
 import type { Connection } from "./connections/connection.ts";
@@ -12,11 +13,13 @@ import { type Destination, isPeerFull, needsUserAction } from "./connections/des
 import type { Neighbours } from "./connections/neighbours.ts";
 import type { ConnectionStatus, TopologyView } from "./mesh-types.ts";
 
+/** `isOptional` tells whether this host can take another neighbour in place of a peer that does not answer. */
 export function connectionStatuses(
   now: Millis,
   neighbours: Neighbours,
   maker: ConnectionMaker,
   view: TopologyView,
+  isOptional: (peer: PeerKey) => boolean,
 ): readonly ConnectionStatus[] {
   const connections = [...neighbours.connections].filter(
     (connection) => !connection.outbound || openState(connection) !== "connecting",
@@ -52,9 +55,10 @@ export function connectionStatuses(
         (destination.peer !== undefined &&
           !atTargets.has(destination.peer) &&
           !behindNats.has(destination.peer) &&
+          !isOptional(destination.peer) &&
           !isShownOtherwise(destination, view)),
     )
-    .map((destination) => waitingStatus(now, destination, view));
+    .map((destination) => waitingStatus(now, destination, view, maker));
   const stale = [...view.peers.values()]
     .filter((peer) => peer.stale && !shown.has(peer.key))
     .map(({ key, id, name, underlay }) => ({
@@ -133,7 +137,13 @@ function openState({ state }: Connection): ConnectionStatus["state"] {
   return state === "authenticated" ? "pending" : "connecting";
 }
 
-function waitingStatus(now: Millis, destination: Destination, view: TopologyView): ConnectionStatus {
+function waitingStatus(
+  now: Millis,
+  destination: Destination,
+  view: TopologyView,
+  maker: ConnectionMaker,
+): ConnectionStatus {
+  const isRetried = destination.state === "waiting" && !maker.wasTurnedAway(destination);
   const known = destination.peer === undefined ? undefined : view.peers.get(destination.peer);
   const endpoint = destination.candidates[0] ?? destination.metAt[0] ?? known?.underlay;
   return {
@@ -147,7 +157,7 @@ function waitingStatus(now: Millis, destination: Destination, view: TopologyView
     name: known?.name,
     reason: destination.lastEnd,
     failedAt: destination.lastEndAt,
-    retryInMs: destination.state === "waiting" ? Math.max(0, destination.dueAt - now) : undefined,
+    retryInMs: isRetried ? Math.max(0, destination.dueAt - now) : undefined,
   };
 }
 

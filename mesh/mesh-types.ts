@@ -215,6 +215,8 @@ export interface PeerView {
   readonly stale: boolean;
   /** Whether the peer is a stub, which relays no packets for other hosts. */
   readonly isStub?: boolean;
+  /** Whether the peer chooses its own neighbours, because it has a low connection limit (see `isSelective`). */
+  readonly isSelective?: boolean;
   /**
    * The endpoint of the peer's UDP port: as this host sees it if it has or had a control connection to the peer,
    * and otherwise as the peer's neighbours report it.

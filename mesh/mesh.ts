@@ -238,7 +238,9 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       targets: this.#targets.all,
       ejectedTargets: this.#targets.ejected,
       connections: [
-        ...connectionStatuses(this.#now, this.#neighbours, this.#maker, this.view),
+        ...connectionStatuses(this.#now, this.#neighbours, this.#maker, this.view, (peer) =>
+          this.#limit.isOptional(peer),
+        ),
         ...this.#failures.refusals(this.#now),
         // Hide the targets of ejected hosts. An established connection is shown, because a dial that began before the
         // ejection may have reached a new host at that address.
@@ -520,6 +522,8 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     // An unanswered connection over datagrams is not reported. The peer's router may be restarting, and the failing
     // TCP dials show that already.
     if (!connection.isTcp && !connection.remote) return;
+    // A connection that one end has no room for is not missed while other hosts lead to the peer.
+    if (connection.remote && isPeerFull(end) && this.#known.reaches(connection.remote.key)) return;
     const isNeighbour = connection.remote !== undefined && this.#neighbours.active.has(connection.remote.key);
     const refused = this.#failures.ended(this.#now, connection, end, isNeighbour);
     if (refused) this.#outputs.push(refused);

@@ -58,6 +58,8 @@ export interface OwnRecordOptions {
   readonly restartWindowMs: number;
   /** If false, the record marks this host as a stub, which prefers not to relay for others. */
   readonly relays?: boolean;
+  /** The number of control connections to keep. 0 or undefined means no limit. */
+  readonly connectionLimit?: number;
 }
 
 export class OwnRecord {
@@ -226,7 +228,7 @@ export class OwnRecord {
       this.#incarnation++;
       this.#version = 1;
     }
-    const { identity, port } = this.#options;
+    const { identity, port, connectionLimit = 0 } = this.#options;
     const content = {
       publicKey: identity.publicKey,
       incarnation: this.#incarnation,
@@ -235,6 +237,7 @@ export class OwnRecord {
       links: this.#listedLinks(),
       withdrawn: this.#withdrawn,
       isStub: this.#options.relays === false,
+      connectionLimit,
     };
     const record = signRecord(this.#crypto, identity.seed, content);
     const patch = this.#patchTo(now, record);

@@ -1,5 +1,5 @@
 /**
- * A peer's record of itself: its port and links. Only the peer writes it. It travels as a signed record
+ * A peer's record of itself: its port, connection limit and links. Only the peer writes it. It travels as a signed record
  * (gossip/signed-record.ts) of the kind `peer`: the incarnation is its epoch, the protobuf `PeerRecord` its content.
  *
  * Links are packed (packed-links.ts): they name a peer by the beginning of its key. A link to a peer whose record has
@@ -62,6 +62,8 @@ export interface PeerRecord {
   readonly withdrawn: boolean;
   /** The peer prefers not to relay: other peers route through it only if there is no other path. */
   readonly isStub: boolean;
+  /** The number of control connections that the peer keeps, or 0 for no limit. */
+  readonly connectionLimit: number;
   /** The record's links in packed form, as they were signed. `linksOf` decodes them. */
   readonly packed: Uint8Array;
   /** The number of links that are not in `linked`, because their peers are not known yet. */
@@ -76,6 +78,7 @@ export interface PeerRecord {
 export type RecordContent = Pick<PeerRecord, "publicKey" | "incarnation" | "version" | "port" | "withdrawn"> & {
   readonly links: readonly Link[];
   readonly isStub?: boolean;
+  readonly connectionLimit?: number;
 };
 
 /** Returns the full key of the known peer that a link's id stands for, or undefined if no such peer is known. */
@@ -95,6 +98,7 @@ export function signRecord(crypto: Crypto, seed: Uint8Array, content: RecordCont
     ...said,
     ...digested(crypto, signed),
     isStub: said.isStub ?? false,
+    connectionLimit: said.connectionLimit ?? 0,
     linked: links.map(({ peer }) => peer),
     packed,
     unresolved: 0,
@@ -108,8 +112,9 @@ export function signRecord(crypto: Crypto, seed: Uint8Array, content: RecordCont
  * new record itself, and checks the owner's signature against the result.
  */
 function encodeContent(fields: Omit<RecordContent, "links">, links: Uint8Array): Uint8Array {
-  const { port, withdrawn, isStub } = fields;
-  return plain(mesh.PeerRecord.encode({ port, withdrawn, ...(isStub && { isStub }), links }).finish());
+  const { port, withdrawn, isStub, connectionLimit = 0 } = fields;
+  const optional = { ...(isStub && { isStub }), ...(connectionLimit > 0 && { connectionLimit }) };
+  return plain(mesh.PeerRecord.encode({ port, withdrawn, ...optional, links }).finish());
 }
 
 function idsOf(crypto: Crypto, publicKey: Uint8Array): Pick<PeerRecord, "hostId" | "shortId"> {
@@ -201,7 +206,7 @@ function decodeUnresolved(
   const decoded = decodeSafely(signed.content, (content) => mesh.PeerRecord.decode(limitedReader(content)));
   if (!decoded.ok) return decoded;
   const { epoch: incarnation, version } = signed;
-  const { port, withdrawn, isStub } = decoded.value;
+  const { port, withdrawn, isStub, connectionLimit } = decoded.value;
   if (incarnation < 1 || incarnation > counterMax || version < 1 || version > counterMax) return failed("record-order");
   if (!isPort(port)) return failed("record-port");
   const links = checkLinks(decoded.value.links);
@@ -222,6 +227,7 @@ function decodeUnresolved(
     port,
     withdrawn,
     isStub,
+    connectionLimit,
   };
   return ok({ record, linkIds });
 }

@@ -7,6 +7,7 @@ import { type Endpoint, parseHostPort } from "../base/address.ts";
 import type { HostId, PeerKey } from "../base/host-id.ts";
 import { linkAddress } from "../base/link-address.ts";
 import type { Connection } from "./connections/connection.ts";
+import { isSelective } from "./connections/connection-choice.ts";
 import type { PeerView, TopologyView } from "./mesh-types.ts";
 import type { OwnRecord } from "./own-record.ts";
 import { sightedUnderlay, throughMapping } from "./peer-endpoints.ts";
@@ -15,6 +16,7 @@ import type { Routes } from "./routes/routes.ts";
 
 export interface ViewSources {
   readonly self: PeerKey;
+  readonly connectionLimit: number;
   readonly records: ReadonlyMap<PeerKey, PeerRecord>;
   readonly routes: Routes;
   readonly nameOf: (peer: PeerKey) => string;
@@ -76,6 +78,11 @@ class RecordView implements PeerView {
 
   get isStub(): boolean {
     return this.#record.isStub;
+  }
+
+  get isSelective(): boolean {
+    const { connectionLimit, routes } = this.#sources;
+    return isSelective(this.#record.connectionLimit, connectionLimit, routes.reached);
   }
 
   get underlay(): Endpoint | undefined {

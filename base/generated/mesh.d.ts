@@ -346,6 +346,7 @@ export namespace mesh {
         links: Uint8Array;
         withdrawn: boolean;
         isStub: boolean;
+        connectionLimit: number;
         static encode(message: mesh.PeerRecord.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): mesh.PeerRecord & mesh.PeerRecord.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -357,6 +358,7 @@ export namespace mesh {
             links?: (Uint8Array|null);
             withdrawn?: (boolean|null);
             isStub?: (boolean|null);
+            connectionLimit?: (number|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = mesh.PeerRecord.$Properties;

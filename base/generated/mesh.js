@@ -1500,6 +1500,7 @@ export const mesh = $root.mesh = (() => {
         PeerRecord.prototype.links = $util.newBuffer([]);
         PeerRecord.prototype.withdrawn = false;
         PeerRecord.prototype.isStub = false;
+        PeerRecord.prototype.connectionLimit = 0;
 
         PeerRecord.encode = function (message, writer, _depth) {
             if (!writer)
@@ -1516,6 +1517,8 @@ export const mesh = $root.mesh = (() => {
                 writer.uint32(40).bool(message.withdrawn);
             if (message.isStub != null && $Object.hasOwnProperty.call(message, "isStub") && message.isStub !== false)
                 writer.uint32(48).bool(message.isStub);
+            if (message.connectionLimit != null && $Object.hasOwnProperty.call(message, "connectionLimit") && message.connectionLimit !== 0)
+                writer.uint32(56).uint32(message.connectionLimit);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1583,6 +1586,15 @@ export const mesh = $root.mesh = (() => {
                             message.isStub = value;
                         else
                             delete message.isStub;
+                        continue;
+                    }
+                case 7: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.connectionLimit = value;
+                        else
+                            delete message.connectionLimit;
                         continue;
                     }
                 }

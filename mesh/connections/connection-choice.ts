@@ -4,6 +4,12 @@
  * neighbours in a few random cycles through all reachable peers (random-cycles.ts). So two routers with the same view
  * agree on whether they need each other.
  *
+ * If two hosts have different limits, and the mesh exceeds the lower one, the host with the lower limit alone decides
+ * whether they connect. It is *selective*, and the other host leaves it out of its own choice.
+ *
+ * Confined hosts could generate keys that surround a host in its cycles, and then withhold gossip from it. So the
+ * unconfined hosts also form a cycle of their own, which equals the first cycle if no host is confined.
+ *
  * A peer that cannot be connected to is replaced by the next peer in the same direction of the cycle, but is still
  * dialled. The host also dials its neighbours in the cycles through all known peers, reachable or not, because these
  * connections rejoin a partitioned mesh. A peer's links matter only for its reachability. Cost in a sparse mesh:
@@ -29,6 +35,32 @@ export function headroomFor(limit: number): number {
   return Math.max(2, Math.ceil(limit / 4));
 }
 
+/** Compares two connection limits, where 0 means no limit. */
+export function isLowerLimit(limit: number, other: number): boolean {
+  return limit > 0 && (other === 0 || limit < other);
+}
+
+/** Whether a peer chooses its own neighbours, as seen by a host that has `ownLimit` and reaches `reached` peers. */
+export function isSelective(peerLimit: number, ownLimit: number, reached: number): boolean {
+  return isLowerLimit(peerLimit, ownLimit) && reached > peerLimit;
+}
+
+/** What the topology and the membership records say about hosts. `KnownMesh` documents the methods. */
+export interface PeerFacts {
+  isConfined(peer: PeerKey): boolean;
+  isSelective(peer: PeerKey): boolean;
+  hasHigherLimit(peer: PeerKey): boolean;
+  wasLinked(peer: PeerKey): boolean;
+}
+
+/** The facts in a mesh whose hosts are all unconfined and have the same limit. */
+const equalPeers: PeerFacts = {
+  isConfined: () => false,
+  isSelective: () => false,
+  hasHigherLimit: () => false,
+  wasLinked: () => false,
+};
+
 export interface Choice {
   /** The peers that we should be connected to. */
   readonly needed: ReadonlySet<PeerKey>;
@@ -42,19 +74,24 @@ export interface Choice {
 export class ConnectionChoice {
   readonly #limit: number;
   readonly #self: PeerKey;
-  readonly #known = new Set<PeerKey>();
+  readonly #facts: PeerFacts;
+  #known: ReadonlySet<PeerKey> = new Set();
   #reached: ReadonlySet<PeerKey> = new Set();
+  #selective: ReadonlySet<PeerKey> = new Set();
+  /** The confined peers. It is empty on a confined host, which has no place in the cycle of the unconfined hosts. */
+  #confined: ReadonlySet<PeerKey> = new Set();
   /**
    * This host's possible neighbours in the random cycles through the reachable peers, and in those through all known
-   * peers. Undefined after either set changed.
+   * peers. Undefined after one of the sets above changed.
    */
   #windows: { readonly ofReached: Windows; readonly ofKnown: Windows } | undefined;
   #isSparse = false;
 
-  /** `limit` is the maximum number of control connections, 2 or more. */
-  constructor(self: PeerKey, limit: number) {
-    this.#limit = limit;
+  /** `limit` is the maximum number of control connections: 2 or more, or 0 for no limit. */
+  constructor(self: PeerKey, limit: number, facts = equalPeers) {
+    this.#limit = limit === 0 ? Number.POSITIVE_INFINITY : limit;
     this.#self = self;
+    this.#facts = facts;
   }
 
   /**
@@ -67,27 +104,50 @@ export class ConnectionChoice {
 
   /** Stores the known peers and which of them are reachable. Returns true if the size of either set changed. */
   update(known: ReadonlySet<PeerKey>, isReached: (peer: PeerKey) => boolean): boolean {
-    const knownBefore = new Set(this.#known);
-    const reachedBefore = this.#reached;
-    for (const peer of this.#known) if (!known.has(peer)) this.#known.delete(peer);
-    for (const peer of known) if (peer !== this.#self) this.#known.add(peer);
-    this.#reached = new Set([...this.#known].filter(isReached));
-    if (!isSameSet(this.#known, knownBefore) || !isSameSet(this.#reached, reachedBefore)) this.#windows = undefined;
-    this.#isSparse = this.#known.size > (this.#isSparse ? Math.floor(0.9 * this.#limit) : this.#limit);
-    return this.#reached.size !== reachedBefore.size || this.#known.size !== knownBefore.size;
+    const facts = this.#facts;
+    const peers = [...known].filter((peer) => peer !== this.#self);
+    const reached = peers.filter(isReached);
+    const hasResized = peers.length !== this.#known.size || reached.length !== this.#reached.size;
+    const confined = facts.isConfined(this.#self) ? [] : peers.filter((peer) => facts.isConfined(peer));
+    this.#known = this.#renewed(this.#known, peers);
+    this.#reached = this.#renewed(this.#reached, reached);
+    this.#selective = this.#renewed(
+      this.#selective,
+      reached.filter((peer) => facts.isSelective(peer)),
+    );
+    this.#confined = this.#renewed(this.#confined, confined);
+    this.#isSparse = peers.length > (this.#isSparse ? Math.floor(0.9 * this.#limit) : this.#limit);
+    return hasResized;
   }
 
-  /** Selects the peers to connect to. `isUnavailable` tells whether a peer cannot be connected to at present. */
-  choose(isUnavailable: (peer: PeerKey) => boolean): Choice {
-    if (!this.#isSparse) return { needed: this.#known, tried: this.#known };
+  /** Returns the peers as a set, and discards the cached windows if it differs from `before`. */
+  #renewed(before: ReadonlySet<PeerKey>, peers: readonly PeerKey[]): ReadonlySet<PeerKey> {
+    if (peers.length === before.size && peers.every((peer) => before.has(peer))) return before;
+    this.#windows = undefined;
+    return new Set(peers);
+  }
+
+  /**
+   * Selects the peers to connect to. `isUnavailable` tells whether a peer cannot be connected to at present. `targets`
+   * are the neighbours that the user named. They take the places of peers with a higher limit.
+   */
+  choose(isUnavailable: (peer: PeerKey) => boolean, targets: readonly PeerKey[] = []): Choice {
+    if (!this.#isSparse) {
+      // A selective peer with a stale link is still dialled. It may be restarting, and if it refuses, the link is removed.
+      const all = new Set([...this.#known].filter((peer) => !this.#selective.has(peer) || this.#facts.wasLinked(peer)));
+      return { needed: all, tried: all };
+    }
     this.#windows ??= this.#findWindows();
     const needed = new Set<PeerKey>();
     const tried = new Set<PeerKey>();
+    const kept = new Set(targets.filter((peer) => !this.#confined.has(peer)));
     for (const window of this.#windows.ofReached)
       for (const peer of window) {
+        if (kept.size >= this.#limit && !kept.has(peer) && this.#facts.hasHigherLimit(peer)) break;
         tried.add(peer);
         if (isUnavailable(peer)) continue;
         needed.add(peer);
+        kept.add(peer);
         break;
       }
     for (const window of this.#windows.ofKnown)
@@ -100,13 +160,15 @@ export class ConnectionChoice {
   }
 
   #findWindows(): { readonly ofReached: Windows; readonly ofKnown: Windows } {
-    const cycles = cyclesFor(this.#limit);
-    const ofKnown = windowsOf(this.#self, this.#known, cycles);
-    const reachesAll = this.#reached.size === this.#known.size;
-    return { ofKnown, ofReached: reachesAll ? ofKnown : windowsOf(this.#self, this.#reached, cycles) };
+    const ofKnown = this.#windowsThrough([...this.#known]);
+    const candidates = [...this.#reached].filter((peer) => !this.#selective.has(peer));
+    return { ofKnown, ofReached: candidates.length === this.#known.size ? ofKnown : this.#windowsThrough(candidates) };
   }
-}
 
-function isSameSet(a: ReadonlySet<PeerKey>, b: ReadonlySet<PeerKey>): boolean {
-  return a.size === b.size && [...a].every((peer) => b.has(peer));
+  /** Returns the windows of the cycle through the unconfined `peers`, and then those of the cycles through all. */
+  #windowsThrough(peers: readonly PeerKey[]): Windows {
+    const unconfined = peers.filter((peer) => !this.#confined.has(peer));
+    const ofUnconfined = unconfined.length < peers.length ? windowsOf(this.#self, unconfined, 1) : [];
+    return [...ofUnconfined, ...windowsOf(this.#self, peers, cyclesFor(this.#limit))];
+  }
 }

@@ -8,13 +8,13 @@
  * past the limit each host loses one connection at a time. To prevent flapping, a connection is closed no sooner than
  * `dropAgeMs` after it came up, only a few are closed every `dropEveryMs`, and the only path to a peer is never closed.
  *
- * Without a limit, or when discovery is off, no peers are chosen, and only the limit itself (if any) is enforced.
+ * When discovery is off, no peers are chosen, and only the limit itself (if any) is enforced.
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { Need } from "../wire.ts";
 import type { Connection } from "./connection.ts";
-import { type Choice, ConnectionChoice, headroomFor } from "./connection-choice.ts";
+import { type Choice, ConnectionChoice, headroomFor, type PeerFacts } from "./connection-choice.ts";
 import type { ConnectionMaker } from "./connection-maker.ts";
 import type { Neighbours } from "./neighbours.ts";
 import { affinity } from "./random-cycles.ts";
@@ -48,10 +48,11 @@ const chooseEachMs: Millis = 5_000;
 export interface ConnectionLimitDeps {
   readonly neighbours: Neighbours;
   readonly maker: ConnectionMaker;
-  readonly known: {
+  readonly known: PeerFacts & {
     others(): ReadonlySet<PeerKey>;
     reaches(peer: PeerKey): boolean;
     reachesWithout(peer: PeerKey): boolean;
+    dropStaleLink(peer: PeerKey): void;
   };
 }
 
@@ -76,7 +77,7 @@ export class ConnectionLimit {
     this.#deps = deps;
     this.#options = options;
     const { connectionLimit, discovery, self } = options;
-    if (connectionLimit > 0 && discovery) this.#chooser = new ConnectionChoice(self, connectionLimit);
+    if (discovery) this.#chooser = new ConnectionChoice(self, connectionLimit, deps.known);
   }
 
   get isSparse(): boolean {
@@ -100,10 +101,7 @@ export class ConnectionLimit {
       maker.tryUnreached(now);
       maker.noticeVacancies(now);
     }
-    if (!this.#chooser) {
-      if (this.#options.discovery) maker.discover(now, known.others());
-      return;
-    }
+    if (!this.#chooser) return;
     this.#chooseAt = never;
     if (changed && this.#chooser.update(known.others(), (peer) => known.reaches(peer))) this.#membersChangedAt = now;
     const restsUntil = this.#restsUntil();
@@ -113,11 +111,25 @@ export class ConnectionLimit {
       return;
     }
     this.#chosenAt = now;
-    this.#choice = this.#chooser.choose((peer) => maker.isUnavailable(now, peer));
+    this.#choice = this.#chooser.choose((peer) => maker.isUnavailable(now, peer), this.#connectedTargets());
     maker.discover(now, this.#triedNow(), this.#patience());
     if (this.#chooser.isSparse) this.#chooseAt = now + chooseEachMs;
     for (const [peer, connection] of this.#deps.neighbours.active) connection.sendNeed(this.#needOf(peer));
+    this.#dropUnchosenLinks();
     this.#dropExcess(now);
+  }
+
+  /** Whether this host alone decides on a connection to the peer, and can take another peer instead. */
+  isOptional(peer: PeerKey): boolean {
+    return this.isSparse && this.#deps.known.hasHigherLimit(peer);
+  }
+
+  /** Removes the stale links that neither end will restore. There are many after a restart with a lower limit. */
+  #dropUnchosenLinks(): void {
+    const { known, maker } = this.#deps;
+    if (!this.isSparse) return;
+    for (const peer of known.others())
+      if (this.isOptional(peer) && !this.#choice.tried.has(peer) && !maker.isTarget(peer)) known.dropStaleLink(peer);
   }
 
   /** Returns true if the connection limit leaves no room for the inbound connection of the authenticated `peer`. */
@@ -131,7 +143,7 @@ export class ConnectionLimit {
     // A peer to which this host has no route may be new to the mesh. For such a peer, connections to targets (peers
     // that the user named) do not count towards the limit, because they are never closed. Otherwise hosts that all have
     // each other as targets would lock a new host out.
-    if (!known.reaches(peer)) return others - this.#connectedTargets() >= most;
+    if (!known.reaches(peer)) return others - this.#connectedTargets().length >= most;
     if (others >= most) return true;
     let idle = 0;
     for (const { ourNeed, theirNeed } of neighbours.active.values())
@@ -139,18 +151,22 @@ export class ConnectionLimit {
     return others - idle >= connectionLimit;
   }
 
-  /** How many more peers may be dialled. Connections to targets (peers that the user named) do not count. */
+  /**
+   * How many more peers may be dialled. Connections to targets (peers that the user named) do not count. Neither do
+   * those to confined hosts, which could otherwise fill all places and so keep this host from dialling any other.
+   */
   room(): number {
     const { connectionLimit } = this.#options;
     if (connectionLimit === 0) return Number.POSITIVE_INFINITY;
-    return connectionLimit + headroomFor(connectionLimit) - (this.#deps.neighbours.count - this.#connectedTargets());
+    const { neighbours, maker, known } = this.#deps;
+    let counted = neighbours.count;
+    for (const peer of neighbours.active.keys()) if (maker.isTarget(peer) || known.isConfined(peer)) counted--;
+    return connectionLimit + headroomFor(connectionLimit) - counted;
   }
 
-  #connectedTargets(): number {
+  #connectedTargets(): readonly PeerKey[] {
     const { neighbours, maker } = this.#deps;
-    let targets = 0;
-    for (const peer of neighbours.active.keys()) if (maker.isTarget(peer)) targets++;
-    return targets;
+    return [...neighbours.active.keys()].filter((peer) => maker.isTarget(peer));
   }
 
   /** Returns the time until which the current choice of peers is kept, even if peers join or leave. */

@@ -73,6 +73,8 @@ export interface PeerLocator {
   reaches(peer: PeerKey): boolean;
   /** The number of links in the peer's topology record. */
   degreeOf(peer: PeerKey): number;
+  /** Whether the peer is reachable and chooses its own neighbours. */
+  isSelective(peer: PeerKey): boolean;
 }
 
 export class ConnectionMaker {
@@ -188,7 +190,8 @@ export class ConnectionMaker {
   addTarget(now: Millis, target: string): boolean {
     const known = this.#targets.get(target);
     if (known) {
-      if (known.state === "waiting") Object.assign(known, { dueAt: now, failures: 0, userErrors: 0, eagerSince: now });
+      if (known.state === "waiting")
+        Object.assign(known, { dueAt: now, failures: 0, refusals: 0, userErrors: 0, eagerSince: now });
       return false;
     }
     if (this.#targets.size >= targetsMax || !parseTarget(target, this.#defaultPort)) return false;
@@ -402,6 +405,10 @@ export class ConnectionMaker {
         due.dueAt = now + restMs;
         continue;
       }
+      if (this.wasTurnedAway(due)) {
+        due.dueAt = now + forFullPeer.maxMs;
+        continue;
+      }
       const counts = due.target === undefined;
       if (free <= 0 || (counts && left <= 0)) {
         due.dueAt = now + 250;
@@ -433,6 +440,14 @@ export class ConnectionMaker {
     for (const { state, dueAt } of this.#discovered.values())
       if (state === "waiting") earliest = Math.min(earliest, dueAt);
     return earliest;
+  }
+
+  /**
+   * Whether the destination is a target whose host is selective, and has had no room for this host. It is not dialled
+   * while that host is reachable, because all hosts that joined through it have it as a target.
+   */
+  wasTurnedAway({ target, peer, refusals }: Destination): boolean {
+    return target !== undefined && peer !== undefined && refusals > 0 && this.#known.isSelective(peer);
   }
 
   #attempt(now: Millis, due: Destination): MakerOutput | undefined {

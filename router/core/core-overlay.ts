@@ -77,7 +77,7 @@ function overlayPeer(
   networks?: readonly number[],
   link?: PeerView["connections"][number],
 ): OverlayPeer {
-  const { key, id, shortId, underlay, stale } = peer;
+  const { key, id, shortId, underlay, stale, isSelective } = peer;
   const isFirst = routes[0] === key;
   // Unlike a spread, `concat` allocates no spare capacity.
   const hops = isFirst || underlay === undefined ? routes : [key].concat(routes);
@@ -91,6 +91,7 @@ function overlayPeer(
     linked: isFirst && !stale,
     outbound: link?.outbound,
     byDatagrams,
+    isSelective,
     networks,
   };
 }

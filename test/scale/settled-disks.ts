@@ -46,6 +46,7 @@ export function writeSettledDisks(mesh: LargeMesh, count: number, connectionLimi
       port: routerPort,
       links: linksOf(identity.key, addresses, connectionLimit),
       withdrawn: false,
+      connectionLimit,
     }),
   );
   const remembered = new Map(records.map(({ key, bytes }) => [rememberedPrefix + key, bytes]));

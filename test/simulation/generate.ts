@@ -40,6 +40,8 @@ const wishedStrikes = 3;
 const strikeDraws = 12;
 /** Connections of a host at most, in a share of the scenarios that have more hosts than that. */
 const limits = { share: 0.7, least: 3, most: 6 };
+/** The share of the scenarios with a limit in which only one host has it. */
+const oneLimitShare = 0.3;
 /** Sizes: so many of a thousand scenarios. Most faults need few hosts, and a seed of thirty costs as much as fifty of three. */
 const sizes: readonly (readonly [share: number, from: number, to: number])[] = [
   [570, hostsMin, 3],
@@ -67,7 +69,7 @@ export function generate(seed: number, { hosts, faults, features }: Wished = {})
   const random = seededRandom(Math.imul(seed, 0x9e3779b1) ^ (hosts ?? 0));
   const size = hosts ?? Math.max(drawSize(random), (faults ?? []).every(isBasic) ? hostsMin : hostsForAllKinds);
   assert(size >= hostsMin, "a mesh has two hosts at least");
-  const launches = drawLaunches(random, size, drawConnectionLimit(seed, size));
+  const launches = drawLaunches(random, size, drawConnectionLimits(seed, size));
   const steps: Step[] = launches.map((_, launch) => ({ at: randomBelow(random, launchWithinMs), launch }));
   const spares: LaunchOptions[] = [];
   const presence = new Presence(
@@ -150,18 +152,20 @@ function drawMoment(random: Random, kind: FaultKind): Millis {
   return faultsFromMs + (healAtMs - faultsFromMs - 2_000) * randomFraction(random);
 }
 
-/** Uses its own random stream, so that the rest of the scenario does not change. */
-function drawConnectionLimit(seed: number, hosts: number): number {
+/** Returns each host's limit. Uses its own random stream, so that the rest of the scenario does not change. */
+function drawConnectionLimits(seed: number, hosts: number): readonly number[] {
   const random = seededRandom(Math.imul(seed, 0x85ebca6b) ^ hosts);
   const most = Math.min(limits.most, hosts - 2);
-  return most >= limits.least && chance(random, limits.share) ? between(random, limits.least, most) : 0;
+  const limit = most >= limits.least && chance(random, limits.share) ? between(random, limits.least, most) : 0;
+  const only = chance(random, oneLimitShare) ? randomBelow(random, hosts) : undefined;
+  return Array.from({ length: hosts }, (_, index) => (only === undefined || index === only ? limit : 0));
 }
 
-function drawLaunches(random: Random, hosts: number, connectionLimit: number): readonly LaunchOptions[] {
+function drawLaunches(random: Random, hosts: number, connectionLimits: readonly number[]): readonly LaunchOptions[] {
   const range = parseCidr(pick(random, ranges)) as Cidr;
   const restartWindowMs = pick(random, restartWindowsMs);
   const shape = pick(random, ["first", "earlier", "all"] as const);
-  return Array.from({ length: hosts }, (_, index) => ({
+  return connectionLimits.map((connectionLimit, index) => ({
     range,
     restartWindowMs,
     discovery: true,

@@ -3,13 +3,14 @@
  * connected to all hosts that it can reach directly. Beyond `--conn-limit` (docs/decisions/0010) the expected
  * connections follow the random cycles through all hosts that a host reaches: both neighbours in each cycle are
  * connected, an unreachable neighbour is replaced by the next one, connections that no host needs are within the limit,
- * and the result is one graph where connections allow it.
+ * and the result is one graph where connections allow it. The unconfined hosts have one more cycle, and no host needs a
+ * peer whose lower limit the mesh exceeds.
  *
  * The needed peers are computed here from the running hosts, not taken from a router. Cost O(hosts^2).
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
-import { cyclesFor, headroomFor } from "../../mesh/connections/connection-choice.ts";
+import { cyclesFor, headroomFor, isLowerLimit, isSelective } from "../../mesh/connections/connection-choice.ts";
 import { windowsOf } from "../../mesh/connections/random-cycles.ts";
 import type { Host } from "./host.ts";
 import type { World } from "./world.ts";
@@ -81,7 +82,7 @@ function areLinksAtRest(world: World): boolean {
 /** Each host has the connections that it needs, and no more than its limit allows. */
 export function checkLinks(world: World): void {
   const [truth, links, tcp] = [heard(world), linked(world), linked(world, "tcp")];
-  const needs: Graph = new Map(world.runningHosts.map((host) => [host.identity.key, neededBy(host, truth)]));
+  const needs: Graph = new Map(world.runningHosts.map((host) => [host.identity.key, neededBy(world, host, truth)]));
   for (const host of world.runningHosts) {
     const { key } = host.identity;
     const held = links.get(key) ?? new Set();
@@ -159,13 +160,23 @@ function without(links: Graph, a: PeerKey, b: PeerKey): Graph {
 }
 
 /** The hosts to which it should be connected, given the running hosts. */
-function neededBy(host: Host, truth: Graph): ReadonlySet<PeerKey> {
+function neededBy(world: World, host: Host, truth: Graph): ReadonlySet<PeerKey> {
   const { key } = host.identity;
   const hears = truth.get(key) ?? new Set();
   const limit = host.launch.connectionLimit;
   const reached = reachedFrom(truth, key);
-  if (limit === 0 || !(reached.size - 1 > limit || host.router?.status().mesh.sparse)) return hears;
-  const others = [...reached].filter((peer) => peer !== key);
-  const nearest = windowsOf(key, others, cyclesFor(limit)).map((window) => window.find((peer) => hears.has(peer)));
-  return new Set(nearest.flatMap((peer) => peer ?? []));
+  const peers = new Map(world.runningHosts.map((peer) => [peer.identity.key, peer.launch]));
+  const limitOf = (peer: PeerKey) => peers.get(peer)?.connectionLimit ?? 0;
+  const others = [...reached].filter((peer) => peer !== key && !isSelective(limitOf(peer), limit, reached.size - 1));
+  if (limit === 0 || !(reached.size - 1 > limit || host.router?.status().mesh.sparse))
+    return new Set(others.filter((peer) => hears.has(peer)));
+  const isUnconfined = (peer: PeerKey) => host.router?.machines.members.isConfinedByAdmin(peer) === false;
+  const windows = [
+    ...windowsOf(key, isUnconfined(key) ? others.filter(isUnconfined) : [], 1),
+    ...windowsOf(key, others, cyclesFor(limit)),
+  ];
+  // A peer with a higher limit does not dial this host, so it is of no use behind a NAT.
+  const isAvailable = (peer: PeerKey) =>
+    hears.has(peer) && !(peers.get(peer)?.nat && isLowerLimit(limit, limitOf(peer)));
+  return new Set(windows.flatMap((window) => window.find(isAvailable) ?? []));
 }

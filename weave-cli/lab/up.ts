@@ -112,10 +112,12 @@ async function awaitPeers(
     const connections = status?.connections ?? [];
     // The datapath learns of a new peer up to half a second after the router, and drops its frames until then.
     const known = new Set<string | null>(status?.datapath.peers.map(({ id }) => id));
-    const established = connections.filter(({ id, state }) => state === "established" && known.has(id));
+    const settled = connections.filter(
+      ({ id, state }) => ["established", "not-needed"].includes(state) && known.has(id),
+    );
     const reachable = (status?.peers ?? []).filter((peer) => peer.reachable);
     const isThere = (peer: LabHost) => {
-      const there = status?.router.sparse === true || !isDialable(lab, host, peer) ? reachable : established;
+      const there = status?.router.sparse === true || !isDialable(lab, host, peer) ? reachable : settled;
       return there.some(({ name }) => name === peer.name);
     };
     const missing = wanted.filter((peer) => !isThere(peer)).map((peer) => peer.name);
