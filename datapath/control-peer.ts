@@ -194,9 +194,14 @@ export class ControlPeer {
   }
 }
 
-/** Returns up to `watchedMax` peers without recent traffic, whose paths are probed when a user asks for their state. */
+/**
+ * Returns up to `watchedMax` peers without recent traffic, whose paths are probed when a user asks for their state. A
+ * peer with a low connection limit is left out, because it would pay for every scrape of its neighbours' metrics.
+ */
 export function restingAmong(peers: ReadonlyMap<PeerKey, ControlPeer>, now: Millis): readonly ControlPeer[] {
-  return [...peers.values()].filter((peer) => peer.isResting(now)).slice(0, watchedMax);
+  return [...peers.values()]
+    .filter((control) => control.isResting(now) && !control.peer.isSelective)
+    .slice(0, watchedMax);
 }
 
 /**

@@ -75,9 +75,10 @@ export class Questions {
     return this.#ask(now);
   }
 
-  /** Asks each host now, and does not repeat the question. */
-  askOnce(now: Millis): readonly SurveyOutput[] {
-    this.#owed = new Set(this.#present);
+  /** Asks each host that is not in `except` now, and does not repeat the question. */
+  askOnce(now: Millis, except: readonly PeerKey[] = []): readonly SurveyOutput[] {
+    const skipped = new Set(except);
+    for (const key of this.#present) if (!skipped.has(key)) this.#owed.add(key);
     this.#keptUntil = now + keptMs;
     return this.#ask(now);
   }

@@ -117,8 +117,11 @@ export type SurveyInput =
   | Wake
   | AppliedInput
   | FeatureInput
-  /** A user looks at the mesh, so hosts are surveyed for a while. With `once`, each host is asked only once. */
-  | { readonly kind: "look"; readonly once?: boolean }
+  /**
+   * A user looks at the mesh, so hosts are surveyed for a while. With `once`, each host is asked only once, and those in
+   * `except` are not asked.
+   */
+  | { readonly kind: "look"; readonly once?: boolean; readonly except?: readonly PeerKey[] }
   /** The peers that can be asked. */
   | { readonly kind: "peers"; readonly present: ReadonlySet<PeerKey> }
   /** A delivery on the unicast channel `survey`. */

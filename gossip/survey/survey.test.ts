@@ -116,6 +116,14 @@ describe("a survey", () => {
     expect([told(looker).size, looker.survey.status().asked]).toEqual([19, 19]);
   });
 
+  it("leaves out the hosts that a scrape excepts", () => {
+    const mesh = new Mesh(3);
+    const [looker, spared, asked] = mesh.hosts.map(({ key }) => key) as [PeerKey, PeerKey, PeerKey];
+    mesh.feed(looker, { kind: "look", once: true, except: [spared] });
+    mesh.run(60_000);
+    expect(mesh.sent.filter(({ from }) => from === looker).map(({ to }) => to)).toEqual([asked]);
+  });
+
   it("knows all others at once in a small mesh, and asks no host while the map is closed", () => {
     const mesh = new Mesh(3);
     const [looker, ...others] = mesh.hosts as [Mesh["hosts"][number]];

@@ -47,7 +47,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
       case "wake":
         return [...this.#questions.advance(now), ...this.#answers.advance(now)];
       case "look":
-        return input.once === true ? this.#questions.askOnce(now) : this.#questions.look(now);
+        return input.once === true ? this.#questions.askOnce(now, input.except) : this.#questions.look(now);
       case "peers": {
         const others = new Set([...input.present].filter((key) => key !== this.#identity.key));
         this.#questions.peers(others);

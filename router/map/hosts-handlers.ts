@@ -17,7 +17,7 @@ import { hostsView, pathsIn } from "./hosts-view.ts";
 export interface SurveyParts {
   readonly drive: {
     status(): RouterStatus;
-    feed(input: { kind: "look"; once: true } | { kind: "probe"; peer: PeerKey }): void;
+    feed(input: { kind: "look"; once: true; except: readonly PeerKey[] } | { kind: "probe"; peer: PeerKey }): void;
   };
   now(): Millis;
   survey(): SurveyStatus;
@@ -68,7 +68,7 @@ export function hostsHandlers(parts: Parts): Pick<Handlers, "GET /v1/hosts" | "G
       const self = drive.status().mesh.key;
       const all = overview.hosts();
       const awaited = all.flatMap(({ key }) => (key === self ? [] : key));
-      await askHosts(parts, awaited, Math.min(roundMsMax, askingMsPerHost * all.length));
+      await askHosts(parts, awaited, { roundMs: Math.min(roundMsMax, askingMsPerHost * all.length) });
       const descriptionOf = await descriptionsSince(parts, since);
       return overview.hosts().map((host) => {
         const { key, ...named } = host;
@@ -90,12 +90,13 @@ async function descriptionsSince(parts: Parts, since: Millis): Promise<(host: Pe
 
 /**
  * Asks all hosts for their descriptions, and waits for the `awaited` hosts. Returns those that did not answer but still
- * count as connected. `roundMs` extends the wait by the time that it takes to send all queries.
+ * count as connected. `roundMs` extends the wait by the time that it takes to send all queries. The hosts in `except`
+ * are not asked.
  */
 export async function askHosts(
   parts: SurveyParts,
   awaited: readonly PeerKey[],
-  roundMs: Millis = 0,
+  { roundMs = 0, except = [] }: { readonly roundMs?: Millis; readonly except?: readonly PeerKey[] } = {},
 ): Promise<readonly PeerKey[]> {
   const since = parts.now();
   const silent = () => {
@@ -105,7 +106,7 @@ export async function askHosts(
       (key) => isConnected(status, key) && (descriptions.get(key)?.at ?? Number.NEGATIVE_INFINITY) < since,
     );
   };
-  parts.drive.feed({ kind: "look", once: true });
+  parts.drive.feed({ kind: "look", once: true, except });
   await until(parts, roundMs + answersMsMax, () => silent().length === 0);
   return silent();
 }

@@ -19,6 +19,11 @@ const describedMsMax: Millis = 180_000;
  * failed does not delay the scrape.
  */
 const freshMs: Millis = 45_000;
+/**
+ * A host with a low connection limit may be on a metered link. Scrapes ask it only after this time, and use its answer
+ * for this much longer.
+ */
+const selectiveRestMs: Millis = 600_000;
 
 /**
  * Returns all hosts for a scrape. With the scope `host`, only this host has details, and no other host is queried. With
@@ -26,18 +31,21 @@ const freshMs: Millis = 45_000;
  */
 export async function scrapedHosts(parts: SurveyParts, scope: "host" | "mesh", own: OwnReport) {
   const { overview } = parts;
-  const self = parts.drive.status().mesh.key;
+  const { key: self, peers } = parts.drive.status().mesh;
+  const restMs = (key: PeerKey) => (peers.get(key)?.isSelective ? selectiveRestMs : 0);
   if (scope === "mesh") {
     const earlier = parts.survey().descriptions;
-    const isStale = (key: PeerKey) => parts.now() - (earlier.get(key)?.at ?? Number.NEGATIVE_INFINITY) > freshMs;
-    const awaited = overview.hosts().flatMap(({ key }) => (key !== self && isStale(key) ? key : []));
-    await askHosts(parts, awaited);
+    const dueForMs = (key: PeerKey) => parts.now() - (earlier.get(key)?.at ?? Number.NEGATIVE_INFINITY) - restMs(key);
+    const others = overview.hosts().flatMap(({ key }) => (key === self ? [] : key));
+    const awaited = others.filter((key) => dueForMs(key) > freshMs);
+    await askHosts(parts, awaited, { except: others.filter((key) => dueForMs(key) < 0) });
   }
   const { descriptions } = parts.survey();
   return overview.hosts().map((host) => {
     if (scope === "host" && host.key !== self) return host;
     const last = descriptions.get(host.key);
-    const isCurrent = last !== undefined && host.downSince === null && parts.now() - last.at <= describedMsMax;
+    const isCurrent =
+      last !== undefined && host.downSince === null && parts.now() - last.at <= describedMsMax + restMs(host.key);
     const recent = isCurrent ? last.description : undefined;
     const current = host.key === self ? own : recent;
     // For a host that is down, use its last description, so that its published ports show as dead and do not vanish.
