@@ -111,7 +111,7 @@ const table = {
   "conn-limit": {
     value: "N",
     default: 100,
-    help: "number of control connections to keep; a host exceeds it for its targets and for new hosts. Data still travels directly in larger meshes. 2 to 100000; 0: no limit",
+    help: "number of control connections to keep; a host exceeds it for its targets and for new hosts. Data still travels directly to all hosts. On a metered link, set 4 on that host alone: each connection costs about 2 MB a day. 2 to 100000; 0: no limit",
   },
   kubernetes: {
     value: "ROLE",
