@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { decisionsOf } from "../containers/testing/memory-decisions.ts";
-import { a, MemoryMesh, rowOf } from "../containers/testing/memory-mesh.ts";
+import { a, b, MemoryMesh, rowOf } from "../containers/testing/memory-mesh.ts";
 import { denied, type Model } from "../decision/model.ts";
 import { SharedState } from "../decision/snapshot.ts";
 import { HostFlows } from "./feature.ts";
@@ -20,7 +20,13 @@ const pass = (ms: number) => vi.advanceTimersByTimeAsync(ms);
 
 /** @param disk pass the previous router's to model a restart */
 async function launch(disk = { text: undefined as string | undefined, isFull: false }, refusesRules = false) {
-  const host = new MemoryMesh().launch(a);
+  const mesh = new MemoryMesh();
+  const host = mesh.launch(a);
+  const countFlows = vi.fn(async () =>
+    kernel.isCounting
+      ? { flows: kernel.counter ? [kernel.counter] : [], missed: 0, lost: 0, excessive: [] }
+      : undefined,
+  );
   const kernel = { refusesRules, isCounting: false, counter: undefined as CountedFlow | undefined };
   const set = async (_owner: string, { tables = [] }: KernelState) => {
     const hasRules = tables.some(({ chains }) => chains.length > 0);
@@ -50,10 +56,7 @@ async function launch(disk = { text: undefined as string | undefined, isFull: fa
       gatewayProbePort: 1,
       file: "flows",
       platform: {
-        countFlows: async () =>
-          kernel.isCounting
-            ? { flows: kernel.counter ? [kernel.counter] : [], missed: 0, lost: 0, excessive: [] }
-            : undefined,
+        countFlows,
         countAttachedPackets: () => 0,
         areBridgedFramesFiltered: async () => true,
         ownAddresses: () => [],
@@ -72,6 +75,9 @@ async function launch(disk = { text: undefined as string | undefined, isFull: fa
   await host.record.begin();
   await flows.begin();
   return {
+    mesh,
+    directory: host.directory,
+    countFlows,
     flows,
     kernel,
     rules,
@@ -112,6 +118,26 @@ test("each user of an address gets its own packets, although the kernel has one 
   await host.run("old", 2);
   expect(await host.lastHour()).toEqual(["old 7 allowed", "next 3 allowed"]);
   expect(await host.lastWeek()).toEqual(["next", "old"]);
+});
+
+test("a container that leaves another host causes no reading, and keeps its packets and their verdict", async () => {
+  const host = await launch();
+  const office = host.mesh.launch(b);
+  const key = { client: "10.40.0.1", server, protocol: 6, port: 5432, kind: "opening", family: "inet" } as const;
+  for (const [name, packets] of [
+    ["old", 5],
+    ["next", 8],
+  ] as const) {
+    const row = rowOf(name, key.client);
+    await Promise.all([office.put(row), pass(200)]);
+    host.kernel.counter = { ...key, packets, bytes: 60 * packets, lastAt: performance.now() };
+    await pass(200);
+    host.countFlows.mockClear();
+    office.table.remove([row.hostInterface]);
+    await pass(200);
+    expect([host.directory.of(b), host.countFlows.mock.calls]).toEqual([[], []]);
+  }
+  expect(await host.lastHour()).toEqual(["old 5 allowed", "next 3 allowed"]);
 });
 
 test("a repeated request counts no packet twice", async () => {

@@ -25,6 +25,7 @@ import { dnsPort, serverPorts } from "../../host/filter/dns-ports.ts";
 import { oneAtATime } from "../../host/serialize.ts";
 import { everyMsWhile, idleMs, type Task } from "../../host/system/periodic.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
+import { recordPages } from "../containers/record-entry.ts";
 import type { FeatureContext } from "../feature.ts";
 import { AnnouncedProbes } from "./announced-probes.ts";
 import { type CountedFlow, endCountingFlows, type FlowKey } from "./flow-counters.ts";
@@ -51,6 +52,8 @@ const freshMs: Millis = 1_000;
 const pauseMs: Millis = 100;
 const pausePerCounterMs: Millis = 0.5;
 const pausePerCaptureMs = 20;
+/** The snapshots that may pile up between two readings. Each reading frees the old ones. */
+const snapshotsMax = 8;
 const shownMax = 1_000;
 /** The maximum number of DNS names recorded for one connection. Thousands of names can resolve to the same address. */
 const namesMax = 8;
@@ -107,6 +110,8 @@ export class HostFlows {
   /** Advances when an address changes hands, and when anything else changes on which verdicts depend. */
   readonly #changes = new Revision();
   readonly #readAfterChange: Controller;
+  /** Whether one of the changes since the controller's last run needs a reading. */
+  #needsReading = true;
   readonly #serializeWrites = oneAtATime();
   /** The value of `FlowCounts.lost` at the last reading of the kernel's counters. */
   #lost = 0;
@@ -121,9 +126,14 @@ export class HostFlows {
     this.#isCounting = isCounting;
     this.#verdicts = new FlowVerdicts(deps);
     const changed = () => this.noteChange();
-    this.#holders = new Holders(deps, changed);
-    for (const source of [deps.directory, deps.endpoints, deps.revisions.members]) source.watch(changed);
-    deps.watchValues(changed);
+    this.#holders = new Holders(deps);
+    for (const source of [deps.endpoints, deps.revisions.members]) source.watch(changed);
+    // Packets of two holders cannot share a counter until the address has a new holder. So a container that leaves
+    // another host needs no reading.
+    deps.directory.watch(({ host, added }) =>
+      this.noteChange(host === deps.self || added.some(({ addresses }) => addresses.length > 0)),
+    );
+    deps.watchValues((names) => this.noteChange([...names].some((name) => recordPages.keyOf(name) === undefined)));
     const range = () => formatCidr(deps.settings().range);
     this.#reader = new FlowReader({ ...deps, range, take: (reading) => this.#take(reading) });
     this.#others = new OtherRecords({
@@ -138,8 +148,7 @@ export class HostFlows {
       warningKind: "policy",
       enforces: [],
       inputs: { changes: this.#changes },
-      // A failed reading loses nothing, because the kernel keeps counting until the next one.
-      apply: () => reader.problem === "" && reader.read().catch(() => ignoreError("flows-are-read-again")),
+      apply: () => this.#followChanges(),
       get pauseMs() {
         return pauseMs + pausePerCounterMs * reader.counters + pausePerCaptureMs * verdicts.captureMs;
       },
@@ -174,10 +183,22 @@ export class HostFlows {
     return this.#fileProblem === undefined ? [] : [this.#fileProblem];
   }
 
-  /** Notes a change on which verdicts depend, such as new policy rules. Earlier packets keep the earlier verdicts. */
-  noteChange(): void {
+  /**
+   * Notes a change on which verdicts depend, such as new policy rules. Earlier packets keep the earlier verdicts.
+   * @param needsReading false if a snapshot is enough, so that the kernel's counters need not be read
+   */
+  noteChange(needsReading = true): void {
+    this.#needsReading ||= needsReading;
     this.#verdicts.noteChange();
     this.#changes.advance();
+  }
+
+  #followChanges(): Promise<void> | void {
+    if (this.#reader.problem !== "") return;
+    if (!this.#needsReading && this.#verdicts.snapshotCount < snapshotsMax) return this.#verdicts.capture();
+    this.#needsReading = false;
+    // A failed reading loses nothing, because the kernel keeps counting until the next one.
+    return this.#reader.read().catch(() => ignoreError("flows-are-read-again"));
   }
 
   /** Records a denied flow for a container's DNS query that its label `weave.egress` has refused. */

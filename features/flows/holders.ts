@@ -69,15 +69,13 @@ export class Holders {
    */
   readonly #former = new Map<string, readonly { readonly holder: Holder; readonly until: Millis }[]>();
 
-  /** @param left called after a container or host has released an address, or after its labels have changed */
-  constructor(deps: HoldersDeps, left: () => void) {
+  constructor(deps: HoldersDeps) {
     this.#deps = deps;
     const leave = (address: string, holder: Holder) => {
       const earlier = this.#former.get(address)?.slice(1 - formerOfAddressMax) ?? [];
       this.#former.delete(address);
       this.#former.set(address, [...earlier, { holder, until: this.#deps.clock.now() }]);
       if (this.#former.size > addressesMax) this.#former.delete(this.#former.keys().next().value as string);
-      left();
     };
     const readLocal = () => {
       const before = this.#local;

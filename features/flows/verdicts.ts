@@ -60,15 +60,23 @@ export class FlowVerdicts {
     this.#history = this.#history.slice(Math.max(0, this.#indexAt(time) - 1));
   }
 
-  /** Adds the present state to the history if it has changed, and returns the function that judges one reading's flows. */
-  judge(): (flow: FlowKey, ends: Ends, time: Millis) => Judgement {
-    if (this.#changedAt !== undefined) {
-      const { clock, decisions } = this.#deps;
-      const beganAt = clock.now();
-      this.#history = [...this.#history, { since: this.#changedAt, snapshot: decisions.capture() }];
-      this.captureMs = clock.now() - beganAt;
-    }
+  get snapshotCount(): number {
+    return this.#history.length;
+  }
+
+  /** Adds the present state to the history if it has changed. */
+  capture(): void {
+    if (this.#changedAt === undefined) return;
+    const { clock, decisions } = this.#deps;
+    const beganAt = clock.now();
+    this.#history = [...this.#history, { since: this.#changedAt, snapshot: decisions.capture() }];
+    this.captureMs = clock.now() - beganAt;
     this.#changedAt = undefined;
+  }
+
+  /** Captures the present state, and returns the function that judges one reading's flows. */
+  judge(): (flow: FlowKey, ends: Ends, time: Millis) => Judgement {
+    this.capture();
     // The present state is read afresh, because some facts change without a notification, such as resolved addresses.
     const snapshots = [...this.#history.slice(0, -1).map(({ snapshot }) => snapshot), this.#deps.decisions.local()];
     return (flow, ends, time) => this.#verdictOn(this.#snapshotFor(snapshots, this.#indexAt(time), ends), flow, ends);
