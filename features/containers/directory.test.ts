@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { apiError } from "../../api/error.ts";
 import { externOwner } from "./owners.ts";
+import { pagesMin } from "./record-entry.ts";
 import { a, b, type MemoryHost, MemoryMesh, rowOf } from "./testing/memory-mesh.ts";
 
 const labelled = { namespace: "shop", labels: { app: "db" } };
@@ -12,6 +13,14 @@ const known = ({ directory }: MemoryHost) =>
     .toSorted();
 
 const warningsOf = ({ controllers }: MemoryHost) => controllers.warnings().map(({ text }) => text);
+
+/** As many containers as fit before the record gets more than its first pages. */
+const residentCount = 16 * pagesMin;
+
+async function addResidents(home: MemoryHost): Promise<void> {
+  for (let at = 0; at < residentCount; at++) home.table.commit(rowOf(`r${at}`, `10.32.${1 + (at >> 8)}.${at & 255}`));
+  await home.record.publish("r0");
+}
 
 function twoHosts() {
   const mesh = new MemoryMesh();
@@ -54,7 +63,7 @@ test("pages from before a restore, or from a copy of the host, never enter its d
   home.table.remove([rowOf("old", "10.32.0.1").hostInterface]);
   await home.put(rowOf("db", "10.32.0.2", { labelled }));
   for (const [name, value] of backup) mesh.set(name, value);
-  mesh.set(`${a}/endpoints/7`, backup.get(`${a}/endpoints/0`));
+  mesh.set(`${a}/endpoints/77`, [...backup.values()][0]);
   const restored = mesh.launch(a, home.files);
   expect(restored.directory.all()).toMatchObject([{ id: "db", labelled }]);
   await restored.record.begin();
@@ -68,7 +77,7 @@ test("a page that a copy of the host writes while the router runs is replaced, e
   home.table.remove([rowOf("old", "10.32.0.1").hostInterface]);
   await home.put(rowOf("db", "10.32.0.2"));
   for (let round = 0; round < 2; round++) {
-    for (const [name, value] of copy) mesh.set(name, value);
+    for (const name of mesh.values.keys()) mesh.set(name, copy.get(name));
     expect(known(office)).toEqual(["old 10.32.0.1"]);
     await mesh.settled();
     expect(known(office)).toEqual(["db 10.32.0.2"]);
@@ -77,7 +86,8 @@ test("a page that a copy of the host writes while the router runs is replaced, e
 
 test("a restart sends nothing, one more container little, and no container is missing while pages split and join", async () => {
   const { mesh, home, office } = twoHosts();
-  const rows = Array.from({ length: 200 }, (_, at) => rowOf(`c${at}`, `10.32.0.${at + 1}`));
+  await addResidents(home);
+  const rows = Array.from({ length: 40 }, (_, at) => rowOf(`c${at}`, `10.32.0.${at + 1}`));
   const changes: number[] = [];
   office.directory.watch(({ added, removed }) => changes.push(added.length - removed.length));
   let bytes = 0;
@@ -111,14 +121,16 @@ test("a page that the mesh refuses fails its caller, is a warning, and is sent l
 
 test("on a full disk, where pages cannot grow, no running container leaves the record when two pages join", async () => {
   const { mesh, home, office } = twoHosts();
-  const rows = Array.from({ length: 17 }, (_, at) => rowOf(`c${at}`, `10.32.0.${at + 1}`));
-  for (const row of rows) await home.put(row);
+  await addResidents(home);
+  const last = rowOf("last", "10.32.0.1");
+  await home.put(last);
+  expect(mesh.values.get(`${a}/endpoints/${pagesMin}`)).toBeDefined();
   mesh.isDiskFull = true;
-  home.table.remove(rows.slice(16).map(({ hostInterface }) => hostInterface));
-  await home.record.publish("c16");
+  home.table.remove([last.hostInterface]);
+  await home.record.publish("last");
   expect(known(office)).toEqual(expect.arrayContaining([...known(home)]));
   mesh.isDiskFull = false;
-  await home.record.publish("c16");
+  await home.record.publish("last");
   expect(known(office)).toEqual(known(home));
 });
 

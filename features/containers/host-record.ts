@@ -26,6 +26,7 @@ import {
   fittingPartOf,
   itemsOf,
   itemsOfHostMax,
+  pagesMin,
   pagesOf,
   type RecordEntry,
   recordPages,
@@ -231,21 +232,27 @@ export class HostRecord {
     // Publish the highest page numbers first and withdrawn pages last, so that an entry that moves is in its new page
     // before it leaves the old one. If the new page is refused, as on a full disk, the old page stays.
     const numbers = new Set([...[...pages.keys()].sort((a, b) => b - a), ...this.#published.keys()]);
+    const changed = [...numbers]
+      .map((number) => ({ number, page: pages.get(number) ?? [] }))
+      .filter(({ number, page }) => textOfPage(page) !== (this.#published.get(number) ?? ""));
+    // If no entry can move, no page waits for another, and all share one write to the disk.
+    const mayMove = changed.some(({ number }) => number >= pagesMin);
     const failures: Failure[] = [];
-    for (const number of numbers) {
-      const page = pages.get(number) ?? [];
+    const attempts: Promise<unknown>[] = [];
+    for (const { number, page } of changed) {
       const isLastCopy = (entry: RecordEntry) => this.#published.get(number)?.includes(textOf(entry));
       const moving = failures.find((failure) => failure.page.some(isLastCopy));
       if (moving !== undefined) failures.push({ ...moving, page });
-      else await this.#publishPage(number, page).catch((error: Error) => failures.push({ error, page }));
+      else attempts.push(this.#publishPage(number, page).catch((error: Error) => failures.push({ error, page })));
+      if (mayMove) await attempts.pop();
     }
+    await Promise.all(attempts);
     this.#failures = failures;
     if (failures[0] !== undefined) throw failures[0].error;
   }
 
   async #publishPage(number: number, page: readonly RecordEntry[]): Promise<void> {
-    const text = page.length === 0 ? "" : `[${page.map(textOf).join()}]`;
-    if (text === (this.#published.get(number) ?? "")) return;
+    const text = textOfPage(page);
     const name = recordPages.nameOf({ host: this.#deps.self, id: String(number) });
     this.#sent.set(number, text);
     await this.#deps.share(name, text === "" ? undefined : utf8Encode(text));
@@ -296,6 +303,11 @@ function exceededLimitsOf(entries: readonly RecordEntry[]): readonly string[] {
       `${name ?? id} has more than ${addressesOfContainerMax} addresses and DNS servers on all its interfaces together. Detach it from some networks`,
     );
   return [...new Set(reasons)];
+}
+
+/** Returns the page as JSON, or the empty string if it is to be withdrawn. */
+function textOfPage(page: readonly RecordEntry[]): string {
+  return page.length === 0 ? "" : `[${page.map(textOf).join()}]`;
 }
 
 function haveSameTexts(first: readonly RecordEntry[], second: readonly RecordEntry[]): boolean {

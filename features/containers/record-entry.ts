@@ -1,6 +1,6 @@
 /**
  * The entries of a host's record: what the host tells all others about its containers and itself. The record is divided
- * into pages, so that a change among thousands of entries sends only a few dozen of them again. Pure.
+ * into pages, so that a change sends only a few other entries again. Pure.
  */
 
 import * as v from "valibot";
@@ -32,8 +32,8 @@ import {
 
 export interface RecordEntry extends Parsed<typeof Entry> {
   /**
-   * Set while the container's labels are not known. The entry is not published then, because other hosts would treat
-   * the container as unlabelled.
+   * Set if the entry is not published: while a container's labels are not known, because other hosts would treat it as
+   * unlabelled, and for the kept names of a container with `--rm` (`KeptNames.isThrowAway`).
    */
   readonly isWithheld?: boolean | undefined;
 }
@@ -64,9 +64,14 @@ export const addressesOfContainerMax = 4_096;
 const ordinaryAddressesMax = 4;
 const ordinaryDotsMax = 7;
 /**
- * The average size that a page should have, in entries and in bytes. An entry with more bytes gets a page to itself.
+ * The average size that the pages of a large record should have, in entries and in bytes. An entry with more bytes gets a page to itself.
  */
 const pageTarget = { entries: 16, bytes: 16_384 };
+/**
+ * Even a small record is spread over this many pages, so that a change usually sends only its own entry. Empty pages
+ * cost nothing until they have been used, and then a tombstone each. No entry ever moves between two of these pages.
+ */
+export const pagesMin = 64;
 /**
  * The range of page numbers for pages with a single entry. The numbers are reused, because a withdrawn page still
  * counts against the host's limit of records.
@@ -451,7 +456,7 @@ export function pagesOf(entries: readonly RecordEntry[]): ReadonlyMap<number, re
  */
 function bucketsOf(entries: readonly RecordEntry[]): readonly (readonly RecordEntry[])[] {
   const bytes = entries.reduce((sum, entry) => sum + bytesOf(entry), 0);
-  const count = Math.ceil(Math.max(entries.length / pageTarget.entries, bytes / pageTarget.bytes));
+  const count = Math.ceil(Math.max(pagesMin, entries.length / pageTarget.entries, bytes / pageTarget.bytes));
   const slots = 2 ** Math.ceil(Math.log2(count));
   const buckets = Array.from({ length: count }, (): RecordEntry[] => []);
   for (const entry of entries) {

@@ -218,14 +218,15 @@ export class RuntimeFollower {
    * (features/dns/README.md#the-owner-of-a-name).
    * @throws STORE_FULL, NAME_INVALID
    */
-  #keepNames({ id, runtime, networks }: ContainerSpec): void {
+  #keepNames({ id, runtime, networks, isThrowAway }: ContainerSpec): void {
     const { stored, names } = this.#deps;
     const description = stored.get(id)?.description;
     const settings = description ? settingsIn(description) : {};
     const kept = networks
       .filter((network) => network.names.length > 0)
       .map((network) => ({ network: network.network, names: names.ofStopped(network.names, settings) }));
-    stored.keepNames({ id, runtime, networks: kept.toSorted((a, b) => a.network - b.network) });
+    const sorted = kept.toSorted((a, b) => a.network - b.network);
+    stored.keepNames({ id, runtime, networks: sorted, ...(isThrowAway && { isThrowAway }) });
   }
 
   /**

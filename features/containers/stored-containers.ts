@@ -48,6 +48,11 @@ export interface StoredContainer {
 /** The DNS names that a container keeps while it does not run (features/dns/README.md#the-owner-of-a-name). */
 export interface KeptNames extends Pick<Description, "id" | "runtime"> {
   readonly networks: readonly Pick<RecordEntry, "network" | "names">[];
+  /**
+   * Set if the runtime removes the container as soon as it stops. Its names are then kept only on this host. Telling
+   * other hosts would cost two more publications for each job, and reserve the names for only a moment.
+   */
+  readonly isThrowAway?: true;
 }
 
 type Deps = Pick<FeatureContext, "store" | "ipam" | "request" | "clock"> & {
@@ -373,9 +378,10 @@ export class StoredContainers {
   }
 
   #entriesOf(kept: KeptNames): readonly RecordEntry[] {
+    const { id, networks, isThrowAway: isWithheld } = kept;
     const entries =
       this.#entries.get(kept) ??
-      kept.networks.map((onNetwork): RecordEntry => ({ kind: "stopped", id: kept.id, addresses: [], ...onNetwork }));
+      networks.map((onNetwork): RecordEntry => ({ kind: "stopped", id, addresses: [], isWithheld, ...onNetwork }));
     this.#entries.set(kept, entries);
     return entries;
   }

@@ -36,6 +36,34 @@ function relaunchAlone(world: World, bystander: DiscoveryHost, end: (host: Host)
 const cutPower = (host: Host) => host.powerCut(true);
 
 test(
+  "ten jobs with --rm in a minute, beside 12 containers, cost another host few records, bytes and transactions",
+  story((world, runner, bystander) => {
+    for (let number = 2; number <= 12; number++) runner.run(`web${number}`);
+    world.run(30_000);
+    const { disk } = bystander.site.host;
+    const commitsBefore = disk.commits;
+    const records: Uint8Array[] = [];
+    disk.keep = ({ value }) => value && records.push(value);
+    const jobs = 10;
+    for (let job = 0; job < jobs; job++) {
+      const endsAt = world.time.now + 6_000;
+      const container = `job${job}`;
+      runner.run(container, undefined, { isThrowAway: true });
+      for (const kind of ["stop", "remove"] as const) {
+        world.run(1_000);
+        runner.awaited(runner.docker.command({ kind, runtime: "docker", container }));
+      }
+      world.time.runUntil(endsAt);
+    }
+    world.run(30_000);
+    // Each record is one signature to make and to check, and one broadcast.
+    expect(records.length / jobs).toBe(5);
+    expect(Buffer.concat(records).length / jobs).toBeLessThanOrEqual(1_700);
+    expect(disk.commits - commitsBefore).toBeLessThanOrEqual(3);
+  }),
+);
+
+test(
   "a power cut loses a new container of another host, but none that is 30 s old, even under steady changes",
   story((world, runner, bystander) => {
     const startedAt = world.time.now;

@@ -298,7 +298,7 @@ export abstract class Runtime {
         Image: "image",
         State: { Running: container.pid !== undefined, Pid: container.pid ?? 0, StartedAt, Health },
         Config: { Labels: labelsOf(container) },
-        HostConfig: { Privileged: container.isPrivileged },
+        HostConfig: { Privileged: container.isPrivileged, AutoRemove: container.isThrowAway },
         NetworkSettings: { Networks },
       };
     });

@@ -28,6 +28,8 @@ export interface Settings {
   readonly hasAllowlist?: boolean | undefined;
   /** Docker's `--privileged`. */
   readonly isPrivileged?: boolean | undefined;
+  /** Whether inspections show Docker's `--rm`. The container stays until a command removes it. */
+  readonly isThrowAway?: boolean | undefined;
   /** Docker's `--restart`. This and `sidecarOf` matter only in a scenario with reboots. */
   readonly restart?: (typeof restartPolicies)[number] | undefined;
   /** The name in Docker's `--network container:NAME`. `networks` is then empty. */
