@@ -1,4 +1,5 @@
 /** The situations of `--router-cost`, in the order of the report. */
+import { churn } from "./churn.ts";
 import type { Situation } from "./situation.ts";
 
-export const costSituations: readonly Situation[] = [];
+export const costSituations: readonly Situation[] = [churn];
