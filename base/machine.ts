@@ -48,8 +48,8 @@ export interface DurableWrite {
    */
   readonly mayWait?: true;
   /**
-   * Set if the value is such a copy and restricts nothing, so that a power cut may lose its last 30 s of changes. It
-   * implies `mayWait`, and later outputs never wait for it (router/state/write-cache.ts).
+   * Set if a power cut may lose the value's last 30 s of changes, because it restricts nothing and can be learned again.
+   * It implies `mayWait`. The store may lack the value meanwhile, so read it only at launch (router/state/write-cache.ts).
    */
   readonly isCache?: true;
 }

@@ -25,20 +25,20 @@ import { ignoreError } from "./ignored-errors.ts";
  * The last half is kept for urgent writes, which can neither wait nor be refused.
  */
 const reserveBytes = 1_048_576;
-/** SQLite's default page size. */
-export const pageBytes = 4_096;
 /** SQLite treats a write-ahead log whose header is all zeros as empty, whatever follows the header. */
 const emptyLogHeader = Buffer.alloc(32);
 
 export class StoreReserve {
   readonly #file: string;
   readonly #database: DatabaseSync;
-  readonly #freePages: StatementSync;
+  readonly #freeBytes: StatementSync;
 
   constructor(file: string, database: DatabaseSync) {
     this.#file = file;
     this.#database = database;
-    this.#freePages = database.prepare("PRAGMA freelist_count");
+    this.#freeBytes = database.prepare(
+      "SELECT freelist_count * page_size AS bytes FROM pragma_freelist_count, pragma_page_size",
+    );
   }
 
   /** Whether `bytes` fit into the reserve without touching its last half, which is kept for urgent writes. */
@@ -90,7 +90,7 @@ export class StoreReserve {
 
   #spareBytes(): number {
     const logBytes = statSync(logOf(this.#file), { throwIfNoEntry: false })?.size ?? 0;
-    return Math.min(logBytes, pageBytes * Number(this.#freePages.get()?.["freelist_count"]));
+    return Math.min(logBytes, Number(this.#freeBytes.get()?.["bytes"]));
   }
 }
 

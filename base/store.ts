@@ -15,9 +15,18 @@ import path from "node:path";
 import { DatabaseSync, type StatementSync } from "node:sqlite";
 import { WeaveError } from "./error.ts";
 import type { DurableState, DurableWrite } from "./machine.ts";
-import { isDiskFull, isLogEmpty, pageBytes, StoreReserve } from "./store-reserve.ts";
+import { isDiskFull, isLogEmpty, StoreReserve } from "./store-reserve.ts";
 
 export const schemaVersion = 1;
+
+/**
+ * A commit logs each page that it has changed in full, and most records have a few hundred bytes. So pages are a quarter
+ * of SQLite's default size. For the same reason the table has row ids: new rows are then neighbours, although their keys
+ * are hashes.
+ */
+const pageBytes = 1_024;
+/** The size of the write-ahead log at which it is copied into the database. It is the same as with SQLite's defaults. */
+const checkpointBytes = 4_096_000;
 
 /** The highest Unicode code point. Appended to a prefix, it is the upper bound of the keys that have this prefix. */
 const lastCharacter = "\u{10ffff}";
@@ -160,20 +169,22 @@ export class SqliteStore implements DurableState {
   }
 }
 
-/** Estimates the disk space that the writes need: one page for each write, plus its value. */
+/** Estimates the disk space that the writes need: four pages for each write, plus its value. */
 function bytesOf(writes: readonly DurableWrite[]): number {
-  return writes.reduce((sum, { value }) => sum + pageBytes + (value?.length ?? 0), 0);
+  return writes.reduce((sum, { value }) => sum + 4 * pageBytes + (value?.length ?? 0), 0);
 }
 
 function prepare(database: DatabaseSync, file: string): void {
   // In exclusive mode SQLite needs no shared-memory file for the WAL index, which it could not create on a full disk.
   if (isDiskFull(file)) database.exec("PRAGMA locking_mode = EXCLUSIVE");
+  database.exec(`PRAGMA page_size = ${pageBytes}`);
+  database.exec(`PRAGMA wal_autocheckpoint = ${checkpointBytes / pageBytes}`);
   database.exec("PRAGMA journal_mode = WAL");
   database.exec("PRAGMA synchronous = FULL");
   if (checkedVersion(database, file) > 0) return;
   database.exec(`
     BEGIN IMMEDIATE;
-    CREATE TABLE state (key TEXT PRIMARY KEY, value BLOB NOT NULL) WITHOUT ROWID;
+    CREATE TABLE state (key TEXT PRIMARY KEY, value BLOB NOT NULL);
     PRAGMA user_version = ${schemaVersion};
     COMMIT`);
 }

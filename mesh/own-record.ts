@@ -241,8 +241,10 @@ export class OwnRecord {
     };
     const record = signRecord(this.#crypto, identity.seed, content);
     const patch = this.#patchTo(now, record);
+    // Only the incarnation must survive a power cut. The links matter only if the datapath process survives too.
+    const isCache = this.#published?.incarnation === record.incarnation;
     this.#published = record;
-    return { record, patch, writes: [{ key: ownRecordKey, value: storedRecord(record) }] };
+    return { record, patch, writes: [{ key: ownRecordKey, value: storedRecord(record), ...(isCache && { isCache }) }] };
   }
 
   get #notBefore(): Millis {

@@ -164,7 +164,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     crash: (error) => parts.crash(error),
   });
   driver.on("event", report);
-  const disk = new FullDisk(store, core.values, report);
+  const disk = new FullDisk(store, cache, core.values, report);
   const composition = new Composition({
     config,
     paths,

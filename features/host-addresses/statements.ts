@@ -39,6 +39,7 @@ export const hostAddresses = new SharedValue({
     /** The sharing host's address and port (TCP and UDP) on the outside of its home router. */
     mapped: v.optional(v.object({ host: v.pipe(v.string(), v.ipv4()), port: wholeNumber(1, 65_535) })),
   }),
+  isCache: true,
   toJson: (value) => (value.addresses.length === 0 ? undefined : value),
 });
 

@@ -9,6 +9,7 @@ import type { SqliteStore } from "../../base/store.ts";
 import type { Feature, FeatureContext } from "../../features/feature.ts";
 import type { SharedValuesView } from "../../gossip/shared-values.ts";
 import type { RouterRequest } from "../core/core-types.ts";
+import type { WriteCache } from "./write-cache.ts";
 
 /**
  * A dummy write that is larger than all writes for one container together. An attach first checks that this write would
@@ -21,13 +22,15 @@ export class FullDisk implements Feature {
   readonly warningKind = "resources";
   readonly tasks = [{ everyMs: 5_000, run: async () => this.#check() }];
   readonly #store: SqliteStore;
+  readonly #cache: WriteCache;
   readonly #values: SharedValuesView;
   readonly #report: (event: EventOutput) => void;
   #hasBegun = false;
   #wasFull = false;
 
-  constructor(store: SqliteStore, values: SharedValuesView, report: (event: EventOutput) => void) {
+  constructor(store: SqliteStore, cache: WriteCache, values: SharedValuesView, report: (event: EventOutput) => void) {
     this.#store = store;
+    this.#cache = cache;
     this.#values = values;
     this.#report = report;
   }
@@ -58,7 +61,7 @@ export class FullDisk implements Feature {
     keys: (prefix) => this.#store.keys(prefix),
     write: (writes) => {
       if (writes.some(({ value }) => value)) this.#assertRoomFor(writes);
-      this.#store.write(writes);
+      this.#cache.write(writes);
     },
   };
 

@@ -1,5 +1,5 @@
 /**
- * Delays the writes that only cache other hosts' records (`DurableWrite.isCache`), so that many changes share one
+ * Delays the writes that a power cut may lose (`DurableWrite.isCache`), so that many changes share one
  * transaction, and a record that is soon replaced never reaches the disk (docs/design/router.md#delayed-writes).
  *
  * Every other write takes the delayed ones with it. So the store always holds a state that the router once had, and a

@@ -138,7 +138,7 @@ export class Overview implements Feature {
     this.hosts();
     const text = JSON.stringify(this.#downSince);
     if (text === this.#stored) return;
-    this.#deps.store.write([{ key: storeKey, value: utf8Encode(text) }]);
+    this.#deps.store.write([{ key: storeKey, value: utf8Encode(text), isCache: true }]);
     this.#stored = text;
   }
 }

@@ -66,8 +66,7 @@ export class Disk implements DurableState {
 
   /** Makes the batch durable at once, as the features' writes are. */
   writeNow(batch: readonly DurableWrite[]): void {
-    for (const write of batch) this.keep(write);
-    this.#commit(batch);
+    this.#apply(batch);
   }
 
   /** The oldest pending batch is durable from now on. */
