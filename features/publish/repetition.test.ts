@@ -222,7 +222,8 @@ test("records that are merged again keep the flows, and rewrite no container", a
   await add("80/udp");
   home.machine.connect("udp", first);
   const { containerWrites } = office.machine;
-  expect([...mesh.values.keys()].filter((name) => recordPages.keyOf(name))).toHaveLength(2);
+  const authors = new Set([...mesh.values.keys()].flatMap((name) => recordPages.keyOf(name)?.host ?? []));
+  expect(authors.size).toBe(2);
   for (const [name, value] of new Map(mesh.values)) mesh.set(name, value?.slice());
   await settle();
   expect([home.machine.targets(), home.machine.servers()]).toEqual([[first], [first]]);

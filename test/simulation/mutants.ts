@@ -453,8 +453,8 @@ export const mutants: readonly Mutant[] = [
     story: "a partition, a crash and a lost host",
     violation: "the ring on the disk",
     file: "ipam-crdt/replica.ts",
-    find: "for (const { key, value } of writes) this.#outbox.persist(key, value);",
-    replace: "for (const { key, value } of writes.slice(1)) this.#outbox.persist(key, value);",
+    find: "for (const { key, value } of writes) this.#outbox.persist(key, value, isCache);",
+    replace: "for (const { key, value } of writes.slice(1)) this.#outbox.persist(key, value, isCache);",
   },
   {
     name: "a single address is donated although a container has it",
