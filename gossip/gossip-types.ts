@@ -58,8 +58,8 @@ export interface GossipRoutes {
    */
   nextHop(destination: PeerKey, except?: PeerKey): PeerKey | undefined;
   /**
-   * Returns the neighbours that are known to lead to `destination`. `nextHop` may have to guess another neighbour.
-   * If this method is absent, every result of `nextHop` counts as known.
+   * Returns the neighbours that are known to lead to `destination`, beginning with the one on the shortest path. Any
+   * other result of `nextHop` is a detour. If this method is absent, no hop counts as a detour.
    */
   nextHops?(destination: PeerKey): readonly PeerKey[];
   /** Returns the neighbours to which this peer forwards a broadcast of `source`, which may be this peer itself. */

@@ -179,17 +179,27 @@ describe("unicast", () => {
     expect(passedTo()).toEqual([]);
   });
 
-  it("goes on, but not for long, where no neighbour that leads to the peer is there", () => {
-    const ways = [near, other];
+  it("is unroutable, without a warning, if the next hop has no connection", () => {
+    const { gossip } = gossipAlone();
+    gossip.step(1, { kind: "neighbour-down", peer: other });
+    const outputs = gossip.step(1, { kind: "unicast", channel: "talk", to: far, payload: hi });
+    expect(outputs).toMatchObject([{ level: "info", name: "gossip-unroutable" }]);
+  });
+
+  it("takes only a few detours, and is then unroutable", () => {
+    const ways = [other, near];
     const { gossip } = gossipAlone({ nextHop: () => other, nextHops: () => ways });
     const limitAfter = (hopLimit: number) => {
       const bytes = encodeUnicastFrame(unicast(keyOfIndex(7), 9), hopLimit);
       return sends(gossip.step(1, { kind: "received", from: near, bytes })).map(({ frame }) => frame);
     };
     expect(limitAfter(20)).toMatchObject([{ value: { hopLimit: 19 } }]);
+    ways.reverse();
+    expect(limitAfter(20)).toMatchObject([{ value: { hopLimit: 20 - detourHops } }]);
     ways.pop();
     expect(limitAfter(20)).toMatchObject([{ value: { hopLimit: 20 - detourHops } }]);
-    expect(limitAfter(detourHops - 1)).toEqual([]);
+    expect(limitAfter(2 * detourHops - 1)).toEqual([]);
+    expect(gossip.status().counters).toMatchObject({ unroutable: 1, hopLimit: 0 });
   });
 });
 

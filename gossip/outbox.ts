@@ -3,7 +3,7 @@
  *
  *   gossip-malformed          a neighbour's frame did not decode, or exceeded a limit
  *   gossip-oversized          our own payload or digest is too large, and dropped
- *   gossip-unroutable         no route to a unicast's destination
+ *   gossip-unroutable         no connected path leads to a unicast's destination, as while its router restarts
  *   gossip-hop-limit          a message crossed too many links (a routing loop)
  *   gossip-unicast-forged     a unicast was not signed by the peer that it names as its source
  *   gossip-neighbour-slow     changes for a neighbour are dropped until its connection has drained

@@ -126,16 +126,10 @@ export class Sender {
     if (hasState) neighbour.dirty.add(channel);
   }
 
-  sendUnicast(peer: PeerKey, frame: Uint8Array): void {
-    const neighbour = this.neighbours.get(peer);
-    if (neighbour && neighbour.backlogBytes <= this.#limits.backlogUnicastBytesMax) {
-      this.#send(neighbour, frame);
-      return;
-    }
-    this.#outbox.report("unicastsDropped", "warn", "gossip-unicast-dropped", {
-      peer,
-      backlogBytes: neighbour?.backlogBytes ?? 0,
-    });
+  sendUnicast(neighbour: Neighbour, frame: Uint8Array): void {
+    const { peer, backlogBytes } = neighbour;
+    if (backlogBytes <= this.#limits.backlogUnicastBytesMax) this.#send(neighbour, frame);
+    else this.#outbox.report("unicastsDropped", "warn", "gossip-unicast-dropped", { peer, backlogBytes });
   }
 
   /** Sends a message of an anti-entropy exchange, whatever the backlog. The caller must check `neighbour.slow`. */

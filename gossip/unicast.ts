@@ -6,9 +6,10 @@
  * ten minutes is ignored, unless very many others came since (`seen-messages.ts`). After that a replay is possible, so
  * a reply must contain the number or nonce of its request.
  *
- * While peers disagree on the topology, next hops may form a loop. A unicast never returns to the neighbour that it
- * came from, and the hop limit ends the loop. A hop normally lowers that limit by 1, but by `detourHops` if the next
- * hop is only a guess. Cost: O(1), and one signature or verification at each router.
+ * A unicast never returns to the neighbour that it came from. If the shortest path is not connected, it takes a detour.
+ * While the destination's router is down, its links are still listed, and every router would take a detour. So a detour
+ * lowers the hop limit by `detourHops` instead of 1, and after a few the destination counts as unroutable. The hop limit
+ * also ends loops while peers disagree on the topology. Cost: O(1), and one signature or verification at each router.
  */
 
 import { concatBytes, utf8Encode } from "../base/bytes.ts";
@@ -21,7 +22,7 @@ import type { Relay } from "./relay.ts";
 import { SeenMessages } from "./seen-messages.ts";
 import { encodeUnicast, encodeUnicastFrame, type Frame, nonceBytes, type SignedUnicast, type Unicast } from "./wire.ts";
 
-export const detourHops = 16;
+export const detourHops = 8;
 /** A relay cannot replay a unicast within this time, unless `SeenMessages` is full. */
 const rememberMs: Millis = 600_000;
 
@@ -87,16 +88,16 @@ export class Unicasts {
   /** Sends a unicast to the next hop. `hopLimit` is the number of links that the unicast may still cross. */
   #forward(from: PeerKey | undefined, unicast: Unicast, signed: SignedUnicast, hopLimit: number): void {
     const { source, destination, channel } = unicast;
-    const { routes } = this.#relay;
+    const { routes, sender, outbox } = this.#relay;
     const hop = routes.nextHop(destination, from);
-    if (hop === undefined) {
-      this.#relay.outbox.report("unroutable", "info", "gossip-unroutable", { source, destination, channel });
-      return;
-    }
-    const leads = routes.nextHops?.(destination).includes(hop) ?? true;
-    const left = hopLimit - (leads ? 1 : detourHops);
-    if (left < 0) this.#relay.outbox.report("hopLimit", "warn", "gossip-hop-limit", { source, channel });
-    else this.#relay.sender.sendUnicast(hop, encodeUnicastFrame(signed, left));
+    const neighbour = hop && sender.neighbours.get(hop);
+    const isDetour = routes.nextHops !== undefined && routes.nextHops(destination)[0] !== hop;
+    const left = hopLimit - (isDetour ? detourHops : 1);
+    // A detour must leave some hops for the rest of the path.
+    if (!neighbour || (isDetour && left < detourHops))
+      outbox.report("unroutable", "info", "gossip-unroutable", { source, destination, channel });
+    else if (left < 0) outbox.report("hopLimit", "warn", "gossip-hop-limit", { source, channel });
+    else sender.sendUnicast(neighbour, encodeUnicastFrame(signed, left));
   }
 
   #deliver({ source, channel, payload }: Unicast): void {
