@@ -82,7 +82,8 @@ export type GossipInput =
   | { readonly kind: "backlog"; readonly peer: PeerKey; readonly bytes: number };
 
 export type GossipOutput =
-  | { readonly kind: "send"; readonly to: PeerKey; readonly bytes: Uint8Array }
+  /** `isRepairable` marks a delta that anti-entropy replaces if it is lost, so the connection needs no check. */
+  | { readonly kind: "send"; readonly to: PeerKey; readonly bytes: Uint8Array; readonly isRepairable?: boolean }
   | {
       readonly kind: "deliver";
       readonly channel: string;

@@ -119,7 +119,7 @@ export class Sender {
     const neighbour = this.neighbours.get(to);
     if (!neighbour) return;
     if (!neighbour.slow) {
-      this.#send(neighbour, frame);
+      this.#outbox.push({ kind: "send", to, bytes: frame, isRepairable: hasState });
       return;
     }
     neighbour.heldBack++;

@@ -98,8 +98,8 @@ export type MeshInput =
   /** Gossip's outputs of the same names. */
   | { readonly kind: "charge"; readonly peer: PeerKey; readonly cost: number }
   | { readonly kind: "over-budget"; readonly peer: PeerKey }
-  /** Sends a gossip payload to a neighbour. */
-  | { readonly kind: "send"; readonly to: PeerKey; readonly bytes: Uint8Array }
+  /** Sends a gossip payload to a neighbour. Unless it `isRepairable`, the mesh checks that the neighbour is alive. */
+  | { readonly kind: "send"; readonly to: PeerKey; readonly bytes: Uint8Array; readonly isRepairable?: boolean }
   /**
    * Datagrams from our datapath, to send over TCP to a neighbour that UDP does not reach. They are dropped when the
    * connection is busy.

@@ -191,8 +191,8 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     }
     // A fast path for the most frequent inputs. They run no timers, and can at most schedule a liveness check.
     if (input.kind === "send" || input.kind === "tcp-fallback") {
-      if (input.kind === "send") this.#send(input.to, input.bytes);
-      else if (!this.#neighbours.send(now, input.to, "datagrams", input.datagrams)) this.#count("datagrams-dropped");
+      if (input.kind === "send") this.#send(input);
+      else if (!this.#neighbours.sendDatagrams(now, input.to, input.datagrams)) this.#count("datagrams-dropped");
       this.#datagrams.flush(now);
       this.#wakeAt = Math.min(
         this.#wakeAt,
@@ -409,9 +409,9 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     return reported ?? { host: dummyAddress, port: this.#options.port };
   }
 
-  #send(to: PeerKey, bytes: Uint8Array): void {
+  #send({ to, bytes, isRepairable = false }: Extract<MeshInput, { kind: "send" }>): void {
     assert(bytes.length <= gossipBytesMax, "gossip sends no more than fits a frame");
-    if (!this.#neighbours.send(this.#now, to, "gossip", bytes)) this.#count("send-without-connection");
+    if (!this.#neighbours.sendGossip(this.#now, to, bytes, isRepairable)) this.#count("send-without-connection");
   }
 
   #stop(now: Millis, leave: boolean): void {

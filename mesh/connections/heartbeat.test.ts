@@ -27,3 +27,16 @@ test("a late answer is measured again at once, but a link that stays slow is not
   };
   expect([answer(0, 20), answer(30_000, 4_000), answer(34_000, 4_000)]).toEqual([undefined, "ping", undefined]);
 });
+
+test("gossip is acknowledged only when there is enough of it to delay the sender's ping", () => {
+  const heartbeat = new Heartbeat(true);
+  heartbeat.ping(0);
+  const dueAfter = (now: number, bytes: number) => {
+    heartbeat.heard(now);
+    heartbeat.gossipReceived(now, bytes);
+    return heartbeat.wake(now + 100);
+  };
+  expect([dueAfter(3_000, 3_000), dueAfter(4_000, 3_000)]).toEqual([undefined, "ping"]);
+  heartbeat.ping(4_100);
+  expect(dueAfter(7_000, 3_000)).toBeUndefined();
+});

@@ -23,6 +23,8 @@ const freshMs: Millis = 2_000;
 const checkDelayMs: Millis = 250;
 /** A message that has a response is expected to be answered within this time. */
 const replyMs: Millis = 100;
+/** Less gossip than this is not acknowledged. Even at 10 kbit/s, it delays a ping by only half of `deadAfterMs`. */
+const acknowledgedFromBytes = 4_096;
 const overdueAfterMs: Millis = 1_000;
 const deadAfterMs: Millis = 6_000;
 /** The shortest silence that can end a connection. It is long because a busy router may stall for seconds. */
@@ -49,6 +51,8 @@ export class Heartbeat {
   #measureAgainAt: Millis = never;
   #pingedAt: Millis = -never;
   #sentAt: Millis = 0;
+  /** The bytes of gossip that have arrived since this end last sent a frame. */
+  #unacknowledgedBytes = 0;
   #acknowledgeAt: Millis = never;
   #checkAt: Millis = never;
   #overdueAt: Millis = never;
@@ -77,11 +81,13 @@ export class Heartbeat {
   }
 
   /**
-   * Schedules a ping as a sign of life if this end has sent nothing lately. The sender of gossip expects a sign of
-   * life. This end must not wait for the sender's ping, because that ping may be queued behind much more gossip.
+   * Schedules a ping as a sign of life if much gossip has arrived and this end has sent nothing lately. This end must
+   * not wait for the sender's liveness check, because that ping may be queued behind much more gossip.
    */
-  gossipReceived(now: Millis): void {
-    if (now - this.#sentAt >= freshMs) this.#acknowledgeAt = Math.min(this.#acknowledgeAt, now + replyMs);
+  gossipReceived(now: Millis, bytes: number): void {
+    this.#unacknowledgedBytes += bytes;
+    if (this.#unacknowledgedBytes >= acknowledgedFromBytes && now - this.#sentAt >= freshMs)
+      this.#acknowledgeAt = Math.min(this.#acknowledgeAt, now + replyMs);
   }
 
   /**
@@ -96,6 +102,7 @@ export class Heartbeat {
   /** Records that this end sent a frame, which shows the peer that this router is alive. */
   answered(now: Millis): void {
     this.#sentAt = now;
+    this.#unacknowledgedBytes = 0;
     this.#acknowledgeAt = never;
   }
 

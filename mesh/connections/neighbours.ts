@@ -241,12 +241,22 @@ export class Neighbours {
     if (!this.#admit(now, connection.id, this.#forwardedSlots, client)) connection.close(now, "lost");
   }
 
-  /** Sends to a neighbour. Returns false if the peer is no neighbour, or its connection is too busy for datagrams. */
-  send(now: Millis, peer: PeerKey, kind: "gossip" | "datagrams", bytes: Uint8Array): boolean {
+  /** Returns false if the peer is no neighbour. A liveness check follows, unless the message `isRepairable`. */
+  sendGossip(now: Millis, peer: PeerKey, bytes: Uint8Array, isRepairable: boolean): boolean {
     const connection = this.#active.get(peer);
     if (!connection) return false;
-    if (kind === "gossip") connection.send({ kind, bytes });
-    const isSent = kind === "gossip" || connection.sendDatagrams(now, bytes);
+    connection.send({ kind: "gossip", bytes });
+    if (isRepairable) connection.heartbeat.answered(now);
+    else connection.heartbeat.messageSent(now);
+    this.#wakeBy(connection.wakeAt());
+    return true;
+  }
+
+  /** Returns false if the peer is no neighbour, or its connection is too busy. */
+  sendDatagrams(now: Millis, peer: PeerKey, bytes: Uint8Array): boolean {
+    const connection = this.#active.get(peer);
+    if (!connection) return false;
+    const isSent = connection.sendDatagrams(now, bytes);
     connection.heartbeat.messageSent(now);
     this.#wakeBy(connection.wakeAt());
     return isSent;
@@ -386,7 +396,7 @@ export class Neighbours {
         else this.#duplicates.remoteAccepted(now, connection);
         return;
       case "gossip":
-        connection.heartbeat.gossipReceived(now);
+        connection.heartbeat.gossipReceived(now, message.bytes.length);
         if (isActive) this.#deps.output({ kind: "received", from: peer, bytes: message.bytes });
         return;
       case "batch":
