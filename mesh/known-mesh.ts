@@ -336,8 +336,8 @@ export class KnownMesh {
 
   #enterGraph({ record, completed, evicted }: News): void {
     if (evicted !== undefined) this.#graph.remove(evicted);
-    this.#graph.set(record);
-    for (const peer of completed) this.#graph.set(this.topology.records.get(peer) as PeerRecord);
+    const resolved = completed.map((peer) => this.topology.records.get(peer) as PeerRecord);
+    this.#graph.set(record, resolved);
   }
 
   #complain(what: string, peer: PeerKey | undefined, reason: string): void {

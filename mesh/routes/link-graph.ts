@@ -54,9 +54,11 @@ export class LinkGraph {
   }
 
   /**
-   * Updates a peer's edges from its newest record. Call it again when a peer that the record links to becomes known.
+   * Updates a peer's edges from its newest record. `resolved` are the records of other peers whose only change is that
+   * their link to this peer is now resolved. Their links are not walked again, which would make loading a full mesh cubic.
    */
-  set(record: PeerRecord): void {
+  set(record: PeerRecord, resolved: readonly PeerRecord[] = []): void {
+    for (const other of resolved) this.#records[this.#slots.get(other.key) as Slot] = other;
     const { key } = record;
     const slot = this.#slots.get(key) ?? this.#admit(key);
     const before = claimsOf(this.#records[slot]);
