@@ -40,6 +40,16 @@ test("is compacted after the launch and after growth, but only while the router 
   expect(await after("check", { resident: 80 })).toBe("compacted");
 });
 
+test("is compacted at most once in ten minutes for small growth, but at once for large growth", async () => {
+  const after = keptHeap();
+  await after("check");
+  expect(await after("check", { resident: 85 })).toBe("compacted");
+  expect(await after("check", { resident: 95 })).toBe("compacted");
+  let checks = 2;
+  while (checks < 100 && (await after("check", { resident: 85 })) === "nothing") checks++;
+  expect(checks * 15).toBe(600);
+});
+
 test("is collected after much work for a caller, whatever its size", async () => {
   const after = keptHeap();
   expect(await after("rest", { used: 100 })).toBe("collected");

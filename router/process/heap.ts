@@ -31,6 +31,12 @@ const checkEveryMs: Millis = 15_000;
 const quietMsMax: Millis = 0.03 * checkEveryMs;
 const growthBytesMin = 4 << 20;
 /**
+ * Any burst of work, such as another host's join, grows the young generation by 4 MB, and a compaction costs more CPU
+ * time than that work. So growth below `largeGrowthBytes` causes at most one compaction in `smallGrowthPauseMs`.
+ */
+const largeGrowthBytes = 10 << 20;
+const smallGrowthPauseMs: Millis = 600_000;
+/**
  * The garbage collections per compaction. V8 chooses the pages to evacuate before it marks live objects, so only a
  * later round knows which pages are half empty.
  */
@@ -79,14 +85,19 @@ export function heapKeeper(heap: Heap): HeapKeeper {
   /** The resident set size in bytes after the last compaction. */
   let resident = 0;
   let busyMs = 0;
+  /** The remaining time in which small growth is left alone. */
+  let pauseMs = 0;
   return {
     async check() {
+      pauseMs -= checkEveryMs;
       const isQuiet = heap.busyMs() - busyMs <= quietMsMax;
       busyMs = heap.busyMs();
       // Lower the baseline if the process has shrunk, as when the kernel evicts pages of the executable. Otherwise the
       // shrinkage would hide an equal growth of the heap.
       resident = Math.min(resident, heap.resident());
-      if (!isQuiet || heap.resident() - resident < growthBytesMin) return;
+      const growth = heap.resident() - resident;
+      if (!isQuiet || growth < (pauseMs > 0 ? largeGrowthBytes : growthBytesMin)) return;
+      if (growth < largeGrowthBytes) pauseMs = smallGrowthPauseMs;
       await heap.compact();
       used = heap.used();
       resident = heap.resident();
