@@ -6,6 +6,7 @@ import { defaultOf } from "../../api/launch-options.ts";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { assert } from "../../base/assert.ts";
 import type { PeerKey } from "../../base/host-id.ts";
+import type { EventOutput } from "../../base/machine.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { seededRandom } from "../../base/random.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
@@ -51,6 +52,8 @@ export class LargeMesh {
   readonly time = new EventQueue();
   readonly network: CountingNetwork;
   readonly hosts: readonly Host[];
+  /** The names of the events that the routers have logged as warnings or errors. */
+  readonly warnings: string[] = [];
   /** The index of the host at which the last poll failed. */
   #pollFirst = 0;
   readonly #onProgress: LargeMeshOptions["onProgress"];
@@ -72,7 +75,9 @@ export class LargeMesh {
         decodeCache,
         random: random(index + 1),
         trace,
-        onEvent: () => undefined,
+        onEvent: ({ level, name }: EventOutput) => {
+          if (level === "warn" || level === "error") this.warnings.push(name);
+        },
         heldAddresses: () => [],
         onClaimed: () => undefined,
         onContainersGone: () => undefined,

@@ -1,0 +1,81 @@
+/**
+ * Budgets for the work that a join and a restart cause in a full mesh. Each count is the mean of all hosts, including the
+ * one that joins or restarts. Counts do not depend on the machine, unlike the CPU time that they stand for.
+ */
+import { beforeAll, expect, test } from "vitest";
+import { standInCrypto } from "../../crypto/testing/stand-in.ts";
+import { LinkGraph } from "../../mesh/routes/link-graph.ts";
+import { MeasuredMesh } from "./events.ts";
+import { defaultConnectionLimit } from "./large-mesh.ts";
+
+const hosts = 16;
+/** Long enough for anti-entropy to confirm the new state. The counts include the keepalives of this time. */
+const windowMs = 15_000;
+
+let measured: MeasuredMesh;
+beforeAll(() => {
+  measured = new MeasuredMesh({ hosts, connectionLimit: defaultConnectionLimit, seed: 1 });
+  measured.measure("boot");
+});
+
+/** Counts the calls of a method until the result is disposed of. */
+function countCalls<Owner>(owner: Owner, method: keyof Owner) {
+  const original = owner[method] as (...args: unknown[]) => unknown;
+  const counter = { calls: 0, [Symbol.dispose]: () => void Object.assign(owner as object, { [method]: original }) };
+  owner[method] = function (this: unknown, ...args: unknown[]) {
+    counter.calls++;
+    return original.apply(this, args);
+  } as Owner[keyof Owner];
+  return counter;
+}
+
+/** Plays an event, after which the hosts must agree and must not have logged a warning. */
+function workOf(play: () => void) {
+  const { mesh } = measured;
+  using signed = countCalls(standInCrypto, "sign");
+  using verified = countCalls(standInCrypto, "verify");
+  using messages = countCalls(mesh.network, "write");
+  using graphUpdates = countCalls(LinkGraph.prototype, "set");
+  // Each computation of the routes takes one snapshot.
+  using routeComputations = countCalls(LinkGraph.prototype, "snapshot");
+  mesh.network.sent.clear();
+  play();
+  mesh.run(windowMs);
+  expect(mesh.allHold(mesh.converged())).toBe(true);
+  // A new host reports the admin that it learns of, for the audit trail.
+  expect(mesh.warnings.splice(0).filter((name) => name !== "admin-appointed")).toEqual([]);
+  const mean = (total: number) => total / mesh.running.length;
+  return {
+    signed: mean(signed.calls),
+    verified: mean(verified.calls),
+    messages: mean(messages.calls),
+    bytes: mean([...mesh.network.sent.values()].reduce((sum, bytes) => sum + bytes, 0)),
+    graphUpdates: mean(graphUpdates.calls),
+    routeComputations: mean(routeComputations.calls),
+  };
+}
+
+type Work = ReturnType<typeof workOf>;
+
+function expectWithin(work: Work, budgets: Work): void {
+  for (const name of Object.keys(budgets) as (keyof Work)[])
+    expect.soft(work[name], name).toBeLessThanOrEqual(budgets[name]);
+}
+
+test("a join stays within its budgets", () => {
+  const work = workOf(() => measured.mesh.host(hosts).start());
+  expectWithin(work, { signed: 7, verified: 33, messages: 82, bytes: 17_000, graphUpdates: 25, routeComputations: 10 });
+});
+
+test("a restart stays within its budgets, even if all hosts send to the missing router", () => {
+  const { mesh } = measured;
+  const founder = mesh.host(0);
+  const work = workOf(() => {
+    founder.kill();
+    mesh.run(500);
+    for (const host of mesh.running) host.feed({ kind: "check", hosts: [founder.identity.key] });
+    mesh.run(2_000);
+    founder.start();
+  });
+  expectWithin(work, { signed: 9, verified: 28, messages: 70, bytes: 12_000, graphUpdates: 14, routeComputations: 9 });
+});
