@@ -2,6 +2,7 @@
 import { describe, expect, it } from "vitest";
 import type { Endpoint } from "../../base/address.ts";
 import { seededRandom } from "../../base/random.ts";
+import { never } from "../../base/time.ts";
 import { keyOf } from "../testing/records.ts";
 import { targetsMax } from "../wire.ts";
 import type { ConnectionEnd } from "./connection.ts";
@@ -29,6 +30,16 @@ function dial(maker: ConnectionMaker, outputs: readonly MakerOutput[]): { connec
 }
 
 describe("the connection maker", () => {
+  it("has no timer for this host's former addresses while it has a neighbour", () => {
+    const maker = makerOf();
+    maker.connected(0, keyOf(1), [{ host: "10.0.0.1", port: 6783 }]);
+    maker.useSpares(0, [{ target: "10.0.0.2:6783", peer: undefined }]);
+    maker.wake(maker.wakeAt(), 9);
+    expect(maker.wakeAt()).toBe(never);
+    maker.disconnected(61_000, keyOf(1), refused);
+    expect(maker.wakeAt()).toBe(62_000);
+  });
+
   it("dials a peer that is lost where it was met, then where others see it, then where it said that it is", () => {
     const places = ["10.0.0.1", "2001:db8::1", "10.0.0.3"].map((host) => ({ host, port: 6783 }));
     const [metAt, saidAt, seenAt] = places as [Endpoint, Endpoint, Endpoint];

@@ -349,6 +349,7 @@ export class ConnectionMaker {
     const metAt = this.#connected.get(peer);
     if (!metAt) return;
     this.#connected.delete(peer);
+    if (this.#connected.size === 0) this.#spares.lostAllNeighbours(now);
     for (const destination of this.#destinationsOf(peer)) {
       destination.metAt = metAt;
       if (now - destination.connectedAt < steadyMs || isPeerFull(end)) {
@@ -395,7 +396,10 @@ export class ConnectionMaker {
     let free = dialsMax - this.#dialsUnderWay();
     let unknown = this.#dialsUnderWay((destination) => this.#isUnknown(destination));
     let left = room;
-    for (const due of [...this.destinations, ...this.#spares.due(now, (spare) => this.#needsSpare(spare))]) {
+    for (const due of [
+      ...this.destinations,
+      ...this.#spares.due(now, this.#connected.size > 0, (spare) => this.#needsSpare(spare)),
+    ]) {
       if (due.dueAt > now || due.state === "connected" || due.state === "dialing") continue;
       if (due.state === "resolving") {
         this.#failed(now, due, { code: "unreachable", message: "the name did not resolve in time", byRemote: false });
