@@ -392,7 +392,7 @@ const event = v.variant("kind", [
   }),
   /**
    * Totals since the start by name, and counters of each peer. Sent after `query`, every second while there is traffic,
-   * a failed path or a recent command, and otherwise every 5 s.
+   * a failed path or a change of `peers`, and otherwise every 5 s.
    */
   v.object({ kind: v.literal("counters"), totals: counts, peers: listOf(peerCounters, entriesMax), macs: count }),
 ]);

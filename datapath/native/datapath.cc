@@ -11,6 +11,7 @@ constexpr Micros starvedAfter = 150_ms;
 }  // namespace
 
 void Datapath::setPeer(PeerEntry entry) {
+  reports.noteActivity();
   // If the key differs, another host has taken this short id. It must not inherit the old host's sessions.
   if (const Peer *known = peers.find(entry.shortId); known != nullptr && known->key != entry.key) removePeer(entry.shortId);
   Peer *peer = peers.add(entry.shortId, entry.key);
@@ -28,6 +29,7 @@ void Datapath::setPeer(PeerEntry entry) {
 void Datapath::removePeer(uint32_t shortId) {
   const Peer *peer = peers.find(shortId);
   if (peer == nullptr) return;
+  reports.noteActivity();
   fastPaths.remove(shortId);
   sessions.forget(*peer);
   macs.forget(*peer);

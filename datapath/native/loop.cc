@@ -82,7 +82,6 @@ void Datapath::runCommands() {
     commands.swap(commands_);
   }
   for (auto &command : commands) command(*this);
-  reports.noteActivity();
   outbox.flush();
 }
 
