@@ -54,14 +54,17 @@ interface Addon {
   describeSocket(descriptor: number): string;
   /**
    * Sends netlink messages, and resolves to the kernel's reply or to an errno. Calls on a descriptor must not overlap.
+   * @param messages the requests, or an empty buffer to read the next part of a dump
    * @param isLast close the descriptor afterwards
    * @param wanted keep only the reply messages that contain one of these byte strings
+   * @param enoughBytes resolve as soon as this much of a dump has arrived. The result may be up to 32 KiB longer
    */
   askNetlink(
     descriptor: number,
     messages: Buffer,
     isLast: boolean,
     wanted?: readonly Buffer[],
+    enoughBytes?: number,
   ): Promise<Buffer | number>;
   /** Writes a file below /proc/sys in a network namespace. Returns 0, or a negative errno. */
   writeSysctl(netns: string, file: string, value: string): number;

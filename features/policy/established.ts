@@ -4,22 +4,24 @@
  * this host's selected containers, and the nftables rules then check these connections again (`compiler/frame.ts`).
  */
 import { ignoreError } from "../../base/ignored-errors.ts";
+import { pushAll } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
-import { abortSockets, type ContainerSocket, listSockets } from "../../host/containers/container-sockets.ts";
+import { abortSockets, type ContainerSocket, scanSockets } from "../../host/containers/container-sockets.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { areBridgedFramesFiltered } from "../../host/devices/bridged-frames.ts";
 import {
   type Connection,
   type End,
   ipProtocols,
-  listConnections,
   relabelConnections,
   reverseConnections,
+  scanConnections,
   type TrackedConnection,
   trackConnections,
 } from "../../host/filter/tracked-connections.ts";
+import type { Visitor } from "../../host/netlink/socket.ts";
 import { packetsGone } from "../../host/nftables/kernel.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -32,6 +34,11 @@ import { egressAddressesOf, isAmong, withFloating } from "./pod-interface.ts";
  * these flows after each of these delays.
  */
 const correctAfterMs: readonly Millis[] = [2_500, 12_000];
+/** How many forbidden connections are collected before they are reset. Each batch needs a scan of the containers' sockets. */
+const resetsPerBatch = 16_384;
+/** The most verdicts that a check remembers. */
+const verdictsMax = 4_096;
+const socketProtocols = [ipProtocols.TCP, ipProtocols.UDP];
 
 export interface EstablishedDeps extends Pick<FeatureContext, "clock" | "event"> {
   /**
@@ -64,12 +71,25 @@ export class EstablishedConnections {
     if (subjects.size === 0) return;
     // Wait until no packet is traversing the previous rules, because it could still label its connection as allowed.
     await packetsGone();
-    // Skip the connections to weave's DNS server, to which no policy applies.
-    const connections = (await listConnections(subjects)).filter(({ server }) => server.address !== linkLocalAddress);
+    const isForbidden = forbiddenBy(judge);
+    const resets = new Resets(
+      this.#deps.rows().filter((row) => isAmong(row, subjects)),
+      this.#deps,
+    );
+    let hasForbidden = false;
+    await scanConnections(subjects, async (connections) => {
+      const { forbidden = [], others = [] } = Object.groupBy(connections, (connection) =>
+        isForbidden(connection) ? "forbidden" : "others",
+      );
+      hasForbidden ||= forbidden.length > 0;
+      await relabel(others);
+      await resets.add(forbidden);
+    });
+    if (!hasForbidden) return;
     // Reset the forbidden connections before relabelling them, because afterwards the rules would drop the resets too.
-    const rows = this.#deps.rows().filter((row) => isAmong(row, subjects));
-    await abort(forbiddenOf(connections, judge), rows, this.#deps);
-    await relabelConnections(connections, { set: connectionLabels.older, clear: connectionLabels.allowed });
+    // A second scan finds them again, so that they need not be kept in memory.
+    await resets.flush();
+    await scanConnections(subjects, relabel);
   }
 
   /**
@@ -91,9 +111,10 @@ export class EstablishedConnections {
     const udpEnds: End[] = [];
     for (const row of this.#deps.rows()) {
       try {
-        const sockets = await socketsOf(row, [ipProtocols.TCP, ipProtocols.UDP], this.#deps);
-        for (const end of row.isPod ? [] : udpEndsOf(row, sockets)) udpEnds.push(end);
-        await trackConnections(connectionsOf(row, sockets));
+        const udpPorts = await trackSockets(row, this.#deps);
+        // A socket may be bound to all addresses, so each port is paired with each address.
+        for (const address of row.isPod ? [] : withFloating(row))
+          for (const port of udpPorts) udpEnds.push({ address, port });
       } catch (error) {
         const reason = (error as Error).message;
         this.#deps.event(event("warn", "connections-not-tracked", { container: row.name, reason }));
@@ -115,106 +136,143 @@ export class EstablishedConnections {
     const earlier = new Set(udpEnds.map(textOf));
     const isEarlier = ({ client, server }: Connection) => earlier.has(textOf(client)) || earlier.has(textOf(server));
     try {
-      const tracked = await listConnections(new Set(udpEnds.map(({ address }) => address)));
-      const reversed = tracked.filter((connection) => isReversed(connection) && isEarlier(connection));
-      await reverseConnections(reversed);
-      if (reversed.length > 0) this.#deps.reversed();
+      await scanConnections(new Set(udpEnds.map(({ address }) => address)), async (tracked) => {
+        const reversed = tracked.filter((connection) => isReversed(connection) && isEarlier(connection));
+        await reverseConnections(reversed);
+        if (reversed.length > 0) this.#deps.reversed();
+      });
     } catch (error) {
       this.#deps.event(event("warn", "connections-not-tracked", { reason: (error as Error).message }));
     }
   }
 }
 
-/** Returns the TCP connections that policies forbid. */
-function forbiddenOf(connections: readonly TrackedConnection[], judge: Judge): readonly TrackedConnection[] {
+/** Makes the rules check the next packet of each connection. No policy applies to weave's DNS server. */
+function relabel(connections: readonly TrackedConnection[]): Promise<void> {
+  const judged = connections.filter(({ server }) => server.address !== linkLocalAddress);
+  return relabelConnections(judged, { set: connectionLabels.older, clear: connectionLabels.allowed });
+}
+
+/** Returns a test for whether a connection is a TCP connection that policies forbid. */
+function forbiddenBy(judge: Judge): (connection: TrackedConnection) => boolean {
   const verdicts = new Map<string, boolean>();
-  return connections.filter(({ protocol, client, server, dialled }) => {
+  return ({ protocol, client, server, dialled }) => {
+    if (protocol !== ipProtocols.TCP || server.address === linkLocalAddress) return false;
     // Skip DNS connections with destination NAT. Whether they are exempt depends on the address before NAT, which
     // `judge` does not get.
-    if (protocol !== ipProtocols.TCP || (dialled.port === 53 && dialled.address !== server.address)) return false;
+    if (dialled.port === 53 && dialled.address !== server.address) return false;
+    if (verdicts.size >= verdictsMax) verdicts.clear();
     const isDenied = () =>
       judge(client.address, server.address, { protocol: "TCP", port: server.port }).verdict === "denied";
     return getOrCreate(verdicts, `${client.address} ${textOf(server)}`, isDenied);
-  });
+  };
 }
 
 /**
- * Aborts the containers' sockets of these TCP connections, so that the programs at both ends see a reset. Where that
- * fails, the connection hangs instead.
+ * Aborts the containers' sockets of TCP connections, in batches, so that the programs at both ends see a reset. Where
+ * that fails, the connection hangs instead.
  */
-async function abort(
-  connections: readonly TrackedConnection[],
-  rows: readonly EndpointRow[],
-  deps: EstablishedDeps,
-): Promise<void> {
-  const addresses = new Set(connections.flatMap(({ client, server }) => [client.address, server.address]));
-  const ends = new Set(
-    connections.flatMap(({ client, dialled, server, seen }) => [
-      `${textOf(client)} ${textOf(dialled)}`,
-      `${textOf(server)} ${textOf(seen)}`,
-    ]),
-  );
-  for (const row of rows) {
+class Resets {
+  readonly #rows: readonly EndpointRow[];
+  readonly #deps: EstablishedDeps;
+  readonly #addresses = new Set<string>();
+  /** Each connection of the batch as its client sees it, and as its server sees it. */
+  readonly #ends = new Set<string>();
+
+  constructor(rows: readonly EndpointRow[], deps: EstablishedDeps) {
+    this.#rows = rows;
+    this.#deps = deps;
+  }
+
+  async add(connections: readonly TrackedConnection[]): Promise<void> {
+    for (const { client, dialled, server, seen } of connections) {
+      this.#addresses.add(client.address).add(server.address);
+      this.#ends.add(`${textOf(client)} ${textOf(dialled)}`).add(`${textOf(server)} ${textOf(seen)}`);
+    }
+    if (this.#ends.size >= 2 * resetsPerBatch) await this.flush();
+  }
+
+  async flush(): Promise<void> {
+    for (const row of this.#rows)
+      if (withFloating(row).some((address) => this.#addresses.has(address)))
+        await this.#abortIn(row).catch(() => ignoreError("connection-reset-is-optional"));
+    this.#addresses.clear();
+    this.#ends.clear();
+  }
+
+  async #abortIn(row: EndpointRow): Promise<void> {
     const netns = row.inside?.netns;
-    if (netns === undefined || !withFloating(row).some((address) => addresses.has(address))) continue;
+    if (netns === undefined) return;
     // A socket has the mesh address even where the host sees the egress address (features/docker/README.md#one-address).
     const isMeant = ({ local, remote }: ContainerSocket) =>
       remote !== undefined &&
       [local.address, ...egressAddressesOf(row)].some((address) =>
-        ends.has(`${textOf({ address, port: local.port })} ${textOf(remote)}`),
+        this.#ends.has(`${textOf({ address, port: local.port })} ${textOf(remote)}`),
       );
-    await socketsOf(row, [ipProtocols.TCP], deps)
-      .then((sockets) => abortSockets(netns, sockets.filter(isMeant)))
-      .catch(() => ignoreError("connection-reset-is-optional"));
+    // Abort the sockets after the scan, because the kernel resumes it by position and would skip some.
+    const found: ContainerSocket[] = [];
+    await scanTranslated(netns, ipProtocols.TCP, this.#deps, (sockets) => pushAll(found, sockets.filter(isMeant)));
+    await abortSockets(netns, found);
   }
 }
 
 /**
- * Lists a container's sockets. A socket that is connected to a service address gets the ends that its packets have
+ * Scans a container's sockets. A socket that is connected to a service address gets the ends that its packets have
  * after the container's own NAT, because the host sees only those.
  */
-async function socketsOf(
-  { inside }: EndpointRow,
-  protocols: readonly number[],
+function scanTranslated(
+  netns: string,
+  protocol: number,
   { isServiceAddress }: EstablishedDeps,
-): Promise<readonly ContainerSocket[]> {
-  if (inside === undefined) return [];
-  const sockets = (await Promise.all(protocols.map((protocol) => listSockets(inside.netns, protocol)))).flat();
-  const clients = sockets.flatMap(({ local, remote }) =>
-    remote && isServiceAddress(remote.address) ? local.address : [],
-  );
-  if (clients.length === 0) return sockets;
-  const keyOf = (protocol: number, local: End, remote: End) => `${protocol} ${textOf(local)} ${textOf(remote)}`;
-  const tracked = await listConnections(new Set(clients), inside.netns);
-  const translations = new Map(tracked.map((entry) => [keyOf(entry.protocol, entry.client, entry.dialled), entry]));
-  return sockets.map((socket) => {
-    const entry =
-      socket.remote &&
-      isServiceAddress(socket.remote.address) &&
-      translations.get(keyOf(socket.protocol, socket.local, socket.remote));
-    return entry ? { ...socket, local: entry.seen, remote: entry.server } : socket;
+  visit: Visitor<ContainerSocket>,
+): Promise<void> {
+  const keyOf = (local: End, remote: End) => `${textOf(local)} ${textOf(remote)}`;
+  const translations = new Map<string, Pick<ContainerSocket, "local" | "remote">>();
+  const noteTranslations = (entries: readonly TrackedConnection[]) => {
+    for (const entry of entries)
+      if (entry.protocol === protocol && isServiceAddress(entry.dialled.address))
+        translations.set(keyOf(entry.client, entry.dialled), { local: entry.seen, remote: entry.server });
+  };
+  const clients = new Set<string>();
+  const translate = (socket: ContainerSocket) => {
+    const ends = socket.remote && translations.get(keyOf(socket.local, socket.remote));
+    return ends === undefined ? socket : { ...socket, ...ends };
+  };
+  return scanSockets(netns, protocol, "all", async (sockets) => {
+    for (const { local, remote } of sockets) {
+      if (remote === undefined || clients.has(local.address) || !isServiceAddress(remote.address)) continue;
+      clients.add(local.address);
+      await scanConnections(new Set([local.address]), noteTranslations, netns);
+    }
+    await visit(translations.size === 0 ? sockets : sockets.map(translate));
   });
 }
 
 /**
- * Lists a container's UDP endpoints. A socket may be bound to all addresses, so each port is paired with each address.
+ * Creates conntrack entries for the connections of an interface, as its container's sockets show them. Returns the
+ * ports of the container's UDP sockets.
  */
-function udpEndsOf(row: EndpointRow, sockets: readonly ContainerSocket[]): readonly End[] {
-  const ports = new Set(sockets.flatMap(({ protocol, local }) => (protocol === ipProtocols.UDP ? local.port : [])));
-  return withFloating(row).flatMap((address) => Array.from(ports, (port) => ({ address, port })));
-}
-
-/** Returns the connections of an interface, as its container's sockets show them. */
-function connectionsOf(row: EndpointRow, sockets: readonly ContainerSocket[]): readonly Connection[] {
-  const serviceOf = ({ protocol, local }: ContainerSocket) => `${protocol} ${local.port}`;
-  const services = new Set(sockets.filter(({ remote }) => remote === undefined).map(serviceOf));
+async function trackSockets(row: EndpointRow, deps: EstablishedDeps): Promise<ReadonlySet<number>> {
+  const udpPorts = new Set<number>();
+  const netns = row.inside?.netns;
+  if (netns === undefined) return udpPorts;
   const own = new Set(withFloating(row));
-  return sockets.flatMap((socket) => {
-    const { protocol, local, remote } = socket;
-    if (remote === undefined || !own.has(local.address) || own.has(remote.address)) return [];
-    const isServer = services.has(serviceOf(socket)) || looksLikeServer(local, remote);
-    return { protocol, client: isServer ? remote : local, server: isServer ? local : remote };
-  });
+  for (const protocol of socketProtocols) {
+    const serverPorts = new Set<number>();
+    await scanSockets(netns, protocol, "unconnected", (sockets) => {
+      for (const { local, remote } of sockets) if (remote === undefined) serverPorts.add(local.port);
+    });
+    const connectionOf = ({ local, remote }: ContainerSocket): Connection | [] => {
+      if (remote === undefined || !own.has(local.address) || own.has(remote.address)) return [];
+      const isServer = serverPorts.has(local.port) || looksLikeServer(local, remote);
+      return { protocol, client: isServer ? remote : local, server: isServer ? local : remote };
+    };
+    await scanTranslated(netns, protocol, deps, (sockets) => {
+      if (protocol === ipProtocols.UDP) for (const { local } of sockets) udpPorts.add(local.port);
+      return trackConnections(sockets.flatMap(connectionOf));
+    });
+  }
+  return udpPorts;
 }
 
 /**

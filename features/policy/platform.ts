@@ -3,7 +3,7 @@ import { networkInterfaces } from "node:os";
 import { filterBridgedFrames } from "../../host/devices/bridged-frames.ts";
 import { egressBridge } from "../../host/devices/network-devices.ts";
 import { readText } from "../../host/files/text-file.ts";
-import { forgetConnections, listConnections, type TrackedConnection } from "../../host/filter/tracked-connections.ts";
+import { forgetConnections, scanConnections, type TrackedConnection } from "../../host/filter/tracked-connections.ts";
 import { ownAddresses } from "../../host/underlay/underlay-devices.ts";
 import { Enforcement } from "./enforcement.ts";
 import { EstablishedConnections, type EstablishedDeps } from "./established.ts";
@@ -18,8 +18,8 @@ export interface PolicyPlatform {
   filterBridgedFrames(): Promise<void>;
   /** Deletes the conntrack entries of an address. @throws HOST_NETLINK_REFUSED */
   forgetConnections(address: string): Promise<void>;
-  /** Lists the conntrack entries of these addresses. @throws HOST_NETLINK_REFUSED */
-  listConnections(addresses: ReadonlySet<string>): Promise<readonly TrackedConnection[]>;
+  /** Passes the conntrack entries of these addresses to `visit`, in slices. @throws HOST_NETLINK_REFUSED */
+  scanConnections(addresses: ReadonlySet<string>, visit: (slice: readonly TrackedConnection[]) => void): Promise<void>;
   /** Dumps the host's links and addresses. */
   readHostNetwork(): HostNetwork;
   /** Reads only the field `hasProxy` of `readHostNetwork`, which is much cheaper. */
@@ -36,7 +36,7 @@ export const realPolicyPlatform: PolicyPlatform = {
   establishedOf: (deps) => new EstablishedConnections(deps),
   filterBridgedFrames,
   forgetConnections,
-  listConnections,
+  scanConnections,
   readHostNetwork: () => ({
     addresses: ownAddresses(),
     egressGateways: (networkInterfaces()[egressBridge] ?? []).flatMap((info) => (info.scopeid ? [] : info.address)),

@@ -33,7 +33,7 @@ interface Deps {
   readonly responses: Responses;
   readonly directory: Pick<DirectoryView, "all">;
   readonly clock: Pick<Clock, "now">;
-  readonly platform: Pick<PolicyPlatform, "listConnections">;
+  readonly platform: Pick<PolicyPlatform, "scanConnections">;
 }
 
 type Resolved = NonNullable<Cluster["resolved"]>;
@@ -110,10 +110,12 @@ export class ResolvedAddresses {
     const clients = new Set(rows.flatMap(judgedAddresses).filter((address) => this.#last.has(address)));
     if (clients.size === 0) return;
     const { responses, clock, platform } = this.#deps;
-    const byClient = Map.groupBy(await platform.listConnections(clients), ({ client }) => client.address);
+    const serversOf = new Map(Array.from(clients, (client) => [client, new Set<string>()]));
+    await platform.scanConnections(clients, (connections) => {
+      for (const { client, server } of connections) serversOf.get(client.address)?.add(server.address);
+    });
     for (const row of rows) {
-      const connections = judgedAddresses(row).flatMap((address) => byClient.get(address) ?? []);
-      const servers = new Set(connections.map(({ server }) => server.address));
+      const servers = new Set(judgedAddresses(row).flatMap((address) => [...(serversOf.get(address) ?? [])]));
       if (servers.size > 0) responses.resolvedNames.of(row).retain(clock.now(), servers);
     }
   }

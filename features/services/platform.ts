@@ -1,6 +1,6 @@
 /** The operations that services need from the machine, in addition to the writes into containers' namespaces. */
 import type { Cidr } from "../../base/address.ts";
-import { listSockets } from "../../host/containers/container-sockets.ts";
+import { scanSockets } from "../../host/containers/container-sockets.ts";
 import { hasServiceRules } from "../../host/containers/service-rules.ts";
 import { dnsPort } from "../../host/filter/dns-ports.ts";
 import {
@@ -37,8 +37,11 @@ export const realServicesPlatform: ServicesPlatform = {
   hasRules: hasServiceRules,
   async servesDns(netns) {
     const isLoopback = (address: string) => address.startsWith("127.") || address === "::1";
-    const sockets = await listSockets(netns, ipProtocols.UDP);
-    return sockets.some(({ local }) => local.port === dnsPort && !isLoopback(local.address));
+    let isServing = false;
+    await scanSockets(netns, ipProtocols.UDP, "all", (sockets) => {
+      isServing ||= sockets.some(({ local }) => local.port === dnsPort && !isLoopback(local.address));
+    });
+    return isServing;
   },
   routesOverlapping,
   unixMs: () => Date.now(),

@@ -3,13 +3,14 @@ import { hostError } from "../error.ts";
 import { type Attributes, type Message, MessageWriter } from "../netlink/message.ts";
 import { decodeIp, encodeIp, requestsPerWrite } from "../netlink/rtnetlink.ts";
 import {
-  type Answer,
   describeErrno,
   NETLINK_NETFILTER,
   NetlinkSocket,
   NLM_F_ACK,
   NLM_F_DUMP,
   NLM_F_REQUEST,
+  type Refusal,
+  type Visitor,
 } from "../netlink/socket.ts";
 import { labelBits } from "../nftables/rules.ts";
 import { coalesced } from "../serialize.ts";
@@ -74,7 +75,15 @@ export interface TrackedConnection extends Connection {
   readonly entry: Message;
 }
 
-const socket = new NetlinkSocket(NETLINK_NETFILTER);
+/**
+ * A scan occupies its socket while its visitor sends changes. Deletions scan through a socket of their own, because a
+ * starting container may wait for one, and must not queue behind the check of a policy.
+ */
+const sockets = {
+  changes: new NetlinkSocket(NETLINK_NETFILTER),
+  scans: new NetlinkSocket(NETLINK_NETFILTER),
+  deletionScans: new NetlinkSocket(NETLINK_NETFILTER),
+};
 const waiting = new Set<string>();
 
 /**
@@ -100,8 +109,7 @@ const forgetWaiting = coalesced(async () => {
  * @throws HOST_NETLINK_REFUSED
  */
 export function forgetUnlabelled(label: number, isMeant: (address: string) => boolean): Promise<void> {
-  const hasLabel = ({ attributes }: Message) => (attributes.bytes(CTA.LABELS)?.[label >> 3] ?? 0) & (1 << (label & 7));
-  return forget((connection) => !hasLabel(connection) && sendersOf(connection).some(isMeant));
+  return forget((connection) => !hasLabel(connection, label) && sendersOf(connection).some(isMeant));
 }
 
 /** The address and the port that a client asked for, and the address and port that answer after destination NAT. */
@@ -135,39 +143,49 @@ export function forgetByDestination(isMeant: (destination: Destination) => boole
 export async function countConnections(netns: string): Promise<number> {
   const question = new MessageWriter();
   question.begin(CT_GET_STATS, NLM_F_REQUEST | NLM_F_ACK, 0);
-  const [statistics] = accepted("count", await socket.exchange(question.end(), netns));
-  return statistics?.attributes.number(CTA_STATS_GLOBAL_ENTRIES) ?? 0;
+  const { messages, refusals } = await sockets.changes.exchange(question.end(), netns);
+  assertAccepted("count", refusals);
+  return messages[0]?.attributes.number(CTA_STATS_GLOBAL_ENTRIES) ?? 0;
 }
 
 /**
- * Lists the conntrack entries whose client or server has one of these addresses.
+ * Passes the conntrack entries whose client or server has one of these addresses to `visit`, in slices. An entry may be
+ * visited twice. `visit` may change entries, but must not wait for another scan of the host's table.
  * @param netns the network namespace whose table is read. The default is the host's
  * @throws HOST_NETLINK_REFUSED
  */
-export async function listConnections(
+export async function scanConnections(
   addresses: ReadonlySet<string>,
+  visit: Visitor<TrackedConnection>,
   netns?: string,
-): Promise<readonly TrackedConnection[]> {
+): Promise<void> {
   const wanted = Array.from(addresses, (address) => encodeIp(address).bytes);
-  const entries = await list(wanted, netns);
-  return entries.flatMap((entry) => {
-    const original = entry.attributes.nested(CTA.TUPLE_ORIG);
-    const [client, dialled] = endsOf(original);
-    const [server, seen] = endsOf(entry.attributes.nested(CTA.TUPLE_REPLY));
-    if (!addresses.has(client.address) && !addresses.has(server.address)) return [];
-    const protocol = original?.nested(CTA_PROTO.TUPLE)?.number(CTA_PROTO.NUM) ?? 0;
-    return { protocol, client, dialled, server, seen, entry };
-  });
+  const isMeant = ({ client, server }: Connection) => addresses.has(client.address) || addresses.has(server.address);
+  const decode: Visitor<Message> = (entries) => visit(entries.map(connectionIn).filter(isMeant));
+  assertAccepted("list", await sockets.scans.scan(dumpRequest(), decode, { netns, wanted }));
 }
 
-/** Sets one label of each connection and clears another, in one step. @throws HOST_NETLINK_REFUSED */
+function connectionIn(entry: Message): TrackedConnection {
+  const original = entry.attributes.nested(CTA.TUPLE_ORIG);
+  const [client, dialled] = endsOf(original);
+  const [server, seen] = endsOf(entry.attributes.nested(CTA.TUPLE_REPLY));
+  const protocol = original?.nested(CTA_PROTO.TUPLE)?.number(CTA_PROTO.NUM) ?? 0;
+  return { protocol, client, dialled, server, seen, entry };
+}
+
+/**
+ * Sets one label of each connection and clears another, in one step. A connection that had these labels when it was
+ * scanned is skipped.
+ * @throws HOST_NETLINK_REFUSED
+ */
 export function relabelConnections(
   connections: readonly TrackedConnection[],
   { set, clear }: { readonly set: number; readonly clear: number },
 ): Promise<void> {
   const labels = labelBits([set]);
   const mask = labelBits([set, clear]);
-  return send("label", connections, (to, { entry: { family, attributes } }) => {
+  const outdated = connections.filter(({ entry }) => !hasLabel(entry, set) || hasLabel(entry, clear));
+  return send("label", outdated, (to, { entry: { family, attributes } }) => {
     to.begin(CT_NEW, NLM_F_REQUEST | NLM_F_ACK, family);
     to.bytes(CTA.TUPLE_ORIG | NLA_F_NESTED, attributes.bytes(CTA.TUPLE_ORIG) as Buffer);
     const zone = attributes.number(CTA.ZONE);
@@ -225,21 +243,26 @@ function writeCreation(to: MessageWriter, { protocol, client, server }: Connecti
   );
 }
 
-/** Deletes the conntrack entries that satisfy `isMeant`. `wanted` narrows the dump first, as in `list`. */
+/** Deletes the conntrack entries that satisfy `isMeant`. With `wanted`, only entries that contain one of these addresses. */
 async function forget(
   isMeant: (connection: Message) => boolean,
   wanted?: readonly Buffer[],
   netns?: string,
 ): Promise<void> {
-  const found = (await list(wanted, netns)).filter(isMeant);
-  await send("delete", found, (to, { body }) => to.beginWith(CT_DELETE, NLM_F_REQUEST | NLM_F_ACK, body), netns);
+  const writeDeletion = (to: MessageWriter, { body }: Message) =>
+    to.beginWith(CT_DELETE, NLM_F_REQUEST | NLM_F_ACK, body);
+  const remove: Visitor<Message> = (entries) => send("delete", entries.filter(isMeant), writeDeletion, netns);
+  assertAccepted("list", await sockets.deletionScans.scan(dumpRequest(), remove, { netns, wanted }));
 }
 
-/** Dumps the conntrack table. With `wanted`, the addon returns only entries that contain one of these byte strings. */
-async function list(wanted?: readonly Buffer[], netns?: string): Promise<readonly Message[]> {
+/**
+ * Requests the whole table, which the addon then filters. The kernel's own filter (CTA_FILTER) takes one address in one
+ * direction, so it would need a walk through the table for each. Many kernels also invert its comparison of IPv6 addresses.
+ */
+function dumpRequest(): Buffer {
   const question = new MessageWriter();
   question.begin(CT_GET, NLM_F_REQUEST | NLM_F_DUMP, 0);
-  return accepted("list", await socket.exchange(question.end(), netns, wanted));
+  return question.end();
 }
 
 async function send<Item>(
@@ -251,7 +274,7 @@ async function send<Item>(
   for (let at = 0; at < items.length; at += requestsPerWrite) {
     const requests = new MessageWriter();
     for (const item of items.slice(at, at + requestsPerWrite)) write(requests, item);
-    accepted(verb, await socket.exchange(requests.end(), netns));
+    assertAccepted(verb, (await sockets.changes.exchange(requests.end(), netns)).refusals);
   }
 }
 
@@ -269,6 +292,10 @@ function endsOf(tuple: Attributes | undefined): readonly [End, End] {
   ];
 }
 
+function hasLabel({ attributes }: Message, label: number): boolean {
+  return ((attributes.bytes(CTA.LABELS)?.[label >> 3] ?? 0) & (1 << (label & 7))) !== 0;
+}
+
 function sendersOf({ attributes }: Message): readonly string[] {
   return [CTA.TUPLE_ORIG, CTA.TUPLE_REPLY].flatMap((direction) => {
     const ends = attributes.nested(direction)?.nested(CTA.TUPLE_IP);
@@ -277,14 +304,14 @@ function sendersOf({ attributes }: Message): readonly string[] {
 }
 
 /**
- * Returns a reply's messages, or throws if the kernel refused a request. ENOENT and EEXIST are ignored, because an
+ * Throws if the kernel refused a request. ENOENT and EEXIST are ignored, because an
  * entry may expire before it is changed, or a packet may create it before it is added.
  */
-function accepted(verb: string, { messages, refusals }: Answer): readonly Message[] {
+function assertAccepted(verb: string, refusals: readonly Refusal[]): void {
   const failure = refusals
     .map(({ errno }) => describeErrno(errno))
     .find(({ name }) => name !== "ENOENT" && name !== "EEXIST");
-  if (failure === undefined) return messages;
+  if (failure === undefined) return;
   const text = `cannot ${verb} tracked connections: ${failure.text}. Check that the kernel has CONFIG_NF_CT_NETLINK`;
   throw hostError("HOST_NETLINK_REFUSED", text, { errno: failure.name });
 }

@@ -3,9 +3,11 @@
  * (docs/design/kernel.md#the-copy-of-the-links). It also shows whether a notification concerns the host, or only a
  * container that comes or goes.
  */
+
 import { IFLA, ifinfomsgBytes, type LinkSummary, linkQuestion, RTM, summaryOf } from "../netlink/link-message.ts";
 import type { Message } from "../netlink/message.ts";
 import { AF_BRIDGE, attributesOf, dump } from "../netlink/rtnetlink.ts";
+import { mapInSlices } from "../slices.ts";
 
 const RTM_NEWROUTE = 24;
 const RTM_DELROUTE = 25;
@@ -24,7 +26,8 @@ export const anyInterfaceChange: readonly InterfaceChange[] = ["interfaces", "de
 
 /** Reads all links from the kernel, by interface index. @throws HOST_NETLINK_REFUSED */
 export async function dumpLinks(netns?: string): Promise<Map<number, LinkSummary>> {
-  return new Map((await dump(linkQuestion(), netns)).map(summaryOf).map((link) => [link.index, link]));
+  const links = await mapInSlices(await dump(linkQuestion(), netns), summaryOf);
+  return new Map(links.map((link) => [link.index, link]));
 }
 
 export class LinkCopy {

@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdint>
 #include <cstdlib>
 #include <cstring>
 #include <functional>
@@ -148,17 +149,23 @@ void appendWanted(const char *bytes, ssize_t length, const std::vector<std::stri
   }
 }
 
-// Sends netlink messages, and collects the kernel's reply in `answer`. Returns 0, or an errno.
-int ask(int descriptor, const std::string &messages, const std::vector<std::string> &wanted, std::string &answer) {
-  alignas(NLMSG_ALIGNTO) char bytes[32768];
-  // Discard the rest of an earlier answer: a transaction may get several errors, and a dump may have overflowed.
-  while (recv(descriptor, bytes, sizeof bytes, MSG_DONTWAIT) >= 0 || errno == ENOBUFS) continue;
+// Sends netlink messages. Returns 0, or an errno.
+int sendRequest(int descriptor, const std::string &messages) {
+  // Discard the rest of an earlier answer: a transaction may get several errors, and a dump may have been abandoned.
+  char discarded = 0;
+  while (recv(descriptor, &discarded, sizeof discarded, MSG_DONTWAIT) >= 0 || errno == ENOBUFS) continue;
   // Enlarge the send buffer, because the kernel needs the whole transaction in a single datagram.
   growBuffer(descriptor, true, static_cast<int>(2 * messages.size()));
-  if (send(descriptor, messages.data(), messages.size(), 0) < 0) return errno;
+  return send(descriptor, messages.data(), messages.size(), 0) < 0 ? errno : 0;
+}
+
+// Collects the kernel's reply in `answer`, until the reply ends or `answer` has at least `enoughBytes`. The kernel
+// produces a dump only as fast as it is read. Returns 0, or an errno.
+int receiveReply(int descriptor, const std::vector<std::string> &wanted, size_t enoughBytes, std::string &answer) {
+  alignas(NLMSG_ALIGNTO) char bytes[32768];
   // The kernel has answered all messages when `send` returns. So block only until one message has ended a reply
   // (`isEnd`), and read the rest without blocking.
-  for (bool hasEnded = false;;) {
+  for (bool hasEnded = false; hasEnded || answer.size() < enoughBytes;) {
     const ssize_t length = recv(descriptor, bytes, sizeof bytes, hasEnded ? MSG_DONTWAIT : 0);
     if (length < 0 && errno == EINTR) continue;
     if (length < 0 && hasEnded) return 0;
@@ -170,6 +177,7 @@ int ask(int descriptor, const std::string &messages, const std::vector<std::stri
     appendWanted(bytes, length, wanted, answer);
     hasEnded = hasEnded || isEnd(bytes, length);
   }
+  return 0;
 }
 
 std::string bytesOf(napi_env env, napi_value buffer) {
@@ -179,23 +187,27 @@ std::string bytesOf(napi_env env, napi_value buffer) {
   return {static_cast<const char *>(data), length};
 }
 
-// askNetlink(descriptor from `openNetlink`, messages, whether to close it afterwards, optional filter for
-// `appendWanted`): returns a promise of the kernel's reply, or of an errno. Calls on one descriptor must not overlap.
+// askNetlink(descriptor from `openNetlink`; messages, or none to continue a dump; whether to close the descriptor
+// afterwards; filter for `appendWanted`; bytes after which to interrupt a dump, or 0): returns a promise of the
+// kernel's reply, or of an errno. Calls on one descriptor must not overlap.
 napi_value askNetlink(napi_env env, napi_callback_info info) {
   const int descriptor = argument<0>(env, info);
   const bool isLast = flagArgument<2>(env, info);
   napi_value messages = valueArgument<1>(env, info);
   napi_value list = valueArgument<3>(env, info);
+  const int limit = argument<4>(env, info);
+  const size_t enoughBytes = limit > 0 ? limit : SIZE_MAX;
   napi_value part = nullptr;
   uint32_t parts = 0;
   napi_get_array_length(env, list, &parts);
   std::vector<std::string> wanted;
   for (uint32_t at = 0; at < parts && napi_get_element(env, list, at, &part) == napi_ok; at++)
     wanted.push_back(bytesOf(env, part));
-  return promiseOf(env, [descriptor, isLast, wanted, all = bytesOf(env, messages)](std::string &answer) {
-    const int error = ask(descriptor, all, wanted, answer);
+  return promiseOf(env, [descriptor, isLast, wanted, enoughBytes, all = bytesOf(env, messages)](std::string &answer) {
+    int result = all.empty() ? 0 : sendRequest(descriptor, all);
+    if (result == 0) result = receiveReply(descriptor, wanted, enoughBytes, answer);
     if (isLast) close(descriptor);
-    return error;
+    return result;
   });
 }
 

@@ -1,6 +1,8 @@
 /** The IP addresses of interfaces. */
+
 import { type Cidr, parseAddressWithPrefix } from "../../base/address.ts";
 import { familyOf, ipOf, lengthOf, type Prefix } from "../../base/ip.ts";
+import { mapInSlices } from "../slices.ts";
 import { indexesOf, type LinkReader, linkReader, namesOf } from "./link.ts";
 import {
   AF_INET,
@@ -63,7 +65,7 @@ export async function listAddresses(
     netns,
     readLinks,
   );
-  return messages.flatMap((message) => {
+  const addresses = await mapInSlices(messages, (message) => {
     const [family, length, flags = 0, scope] = message.body;
     const name = names.get(message.body.readUInt32LE(4));
     if (name === undefined || (family !== AF_INET && family !== AF_INET6)) return [];
@@ -81,6 +83,7 @@ export async function listAddresses(
       deletion,
     };
   });
+  return addresses.flat();
 }
 
 /** The IPv4 addresses of an interface. @throws HOST_NETLINK_REFUSED */

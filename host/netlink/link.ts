@@ -1,8 +1,10 @@
 /** Reads and changes network interfaces by netlink. /sys is not used: it shows the namespace that it was mounted in. */
+
 import { ignoring } from "../../base/error.ts";
 import { loadAddon } from "../addon.ts";
 import { hostError } from "../error.ts";
 import { linkSummaries } from "../kernel/watch.ts";
+import { mapInSlices } from "../slices.ts";
 import {
   IFF,
   IFLA,
@@ -248,12 +250,12 @@ async function findMessage(name: string, netns: string | undefined): Promise<Mes
 }
 
 async function linksIn(messages: readonly Message[], netns: string | undefined): Promise<readonly Link[]> {
-  const links = messages.map((message) => ({ message, ...summaryOf(message) }));
+  const links = await mapInSlices(messages, (message) => ({ message, ...summaryOf(message) }));
   const masters = await namesOf(
     links.map(({ masterIndex }) => masterIndex),
     netns,
   );
-  return links.map(({ message, masterIndex, ...summary }) => {
+  return mapInSlices(links, ({ message, masterIndex, ...summary }) => {
     const attributes = attributesOf(message, ifinfomsgBytes);
     const info = attributes.nested(IFLA.LINKINFO);
     const isPort = info?.text(IFLA_INFO.SLAVE_KIND) === "bridge";

@@ -1,8 +1,9 @@
 /**
  * Neighbours (ip-neighbour(8)), and the forwarding and multicast databases of bridges and VXLAN devices (bridge(8)).
  */
+import { mapInSlices } from "../slices.ts";
 import { indexesOf, namesOf } from "./link.ts";
-import type { MessageWriter } from "./message.ts";
+import type { Message, MessageWriter } from "./message.ts";
 import {
   AF_BRIDGE,
   attributesOf,
@@ -112,8 +113,13 @@ export async function resolveNeighbours(device: string, addresses: readonly stri
  * @throws HOST_NETLINK_REFUSED
  */
 export async function dropWaitingPackets(isMeant: (deviceIndex: number) => boolean, netns?: string): Promise<void> {
-  const all = await dump({ what: "list neighbours", type: RTM.GETNEIGH, header: struct(ndmsgBytes, []) }, netns);
-  const waiting = all.filter(({ body }) => body.readUInt16LE(8) === NUD.INCOMPLETE && isMeant(body.readUInt32LE(4)));
+  const question: Request = {
+    what: "list neighbours",
+    type: RTM.GETNEIGH,
+    header: struct(ndmsgBytes, []),
+    isWanted: ({ body }) => body.readUInt16LE(8) === NUD.INCOMPLETE && isMeant(body.readUInt32LE(4)),
+  };
+  const waiting = await dump(question, netns);
   await send(
     waiting.map((message) => deletionOf(message, "a neighbour")),
     netns,
@@ -133,15 +139,16 @@ export interface ForwardingEntry {
 export async function listForwardingEntries(netns?: string): Promise<readonly ForwardingEntry[]> {
   const header = struct(ndmsgBytes, [AF_BRIDGE]);
   const messages = await dump({ what: "list forwarding entries", type: RTM.GETNEIGH, header }, netns);
-  const entries = messages.map((message) => {
+  const indexes = new Set<number>();
+  const entries = await mapInSlices(messages, (message) => {
     const attributes = attributesOf(message, ndmsgBytes);
-    return { attributes, device: message.body.readUInt32LE(4), bridge: attributes.hostU32(NDA.MASTER) ?? 0 };
+    const device = message.body.readUInt32LE(4);
+    const bridge = attributes.hostU32(NDA.MASTER) ?? 0;
+    indexes.add(device).add(bridge);
+    return { attributes, device, bridge };
   });
-  const names = await namesOf(
-    entries.flatMap(({ device, bridge }) => [device, bridge]),
-    netns,
-  );
-  return entries.map(({ attributes, device, bridge }) => ({
+  const names = await namesOf([...indexes], netns);
+  return mapInSlices(entries, ({ attributes, device, bridge }) => ({
     mac: decodeMac(attributes.bytes(NDA.LLADDR)),
     device: names.get(device) ?? "",
     bridge: names.get(bridge),
@@ -160,16 +167,11 @@ export interface GroupEntry {
 export async function listGroupEntries(netns?: string): Promise<readonly GroupEntry[]> {
   const header = struct(brPortMsgBytes, [AF_BRIDGE]);
   const messages = await dump({ what: "list multicast groups", type: RTM.GETMDB, header }, netns);
-  const entries = messages.flatMap((message) =>
-    [...(attributesOf(message, brPortMsgBytes).nested(MDBA_MDB)?.items() ?? [])]
-      .flatMap((group) => [...group.items()])
-      // Each item is a struct br_mdb_entry: the port's index at offset 0, the group at 8, and its EtherType at 24.
-      .map(({ whole }) => ({
-        bridge: message.body.readUInt32LE(4),
-        port: whole.readUInt32LE(0),
-        group: decodeIp(whole.subarray(8, 8 + (groupBytes[whole.readUInt16BE(24)] ?? 0))),
-      })),
-  );
+  const entries = await mapInSlices(groupEntriesIn(messages), ({ bridge, entry }) => ({
+    bridge,
+    port: entry.readUInt32LE(0),
+    group: decodeIp(entry.subarray(8, 8 + (groupBytes[entry.readUInt16BE(24)] ?? 0))),
+  }));
   const names = await namesOf(
     entries.flatMap(({ bridge, port }) => [bridge, port]),
     netns,
@@ -177,4 +179,11 @@ export async function listGroupEntries(netns?: string): Promise<readonly GroupEn
   return entries.flatMap(({ bridge, port, group }) =>
     group === undefined ? [] : { bridge: names.get(bridge) ?? "", port: names.get(port) ?? "", group },
   );
+}
+
+/** Each `entry` is a struct br_mdb_entry: the port's index at offset 0, the group at 8, and its EtherType at 24. */
+function* groupEntriesIn(messages: readonly Message[]): Generator<{ readonly bridge: number; readonly entry: Buffer }> {
+  for (const message of messages)
+    for (const group of attributesOf(message, brPortMsgBytes).nested(MDBA_MDB)?.items() ?? [])
+      for (const { whole } of group.items()) yield { bridge: message.body.readUInt32LE(4), entry: whole };
 }

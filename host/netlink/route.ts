@@ -1,5 +1,7 @@
 /** The routes of all routing tables. */
+
 import type { IpFamily } from "../../base/ip.ts";
+import { forEachSlice, mapInSlices } from "../slices.ts";
 import { indexesOf, type LinkReader, namesOf } from "./link.ts";
 import type { Message } from "./message.ts";
 import {
@@ -112,12 +114,10 @@ export async function listRoutes(
     },
     // The kernel creates a table with its first route, so an unused table gives ENOENT.
     tolerated: ["ENOENT"],
+    // A kernel without IPv6 answers with the routes of all families.
+    isWanted: ({ body }) => body[0] === wanted && (prefixLength === undefined || body[1] === prefixLength),
   };
-  // A kernel without IPv6 answers with the routes of all families.
-  const messages = (await dump(question, netns)).filter(
-    ({ body: [own, length] }) => own === wanted && length === (prefixLength ?? length),
-  );
-  return routesIn(messages, netns, readLinks);
+  return routesIn(await dump(question, netns), netns, readLinks);
 }
 
 /** The route that a packet to this address would take; undefined if there is none. @throws HOST_NETLINK_REFUSED */
@@ -204,12 +204,12 @@ async function routesIn(
   netns: string | undefined,
   readLinks?: LinkReader,
 ): Promise<readonly ListedRoute[]> {
-  const names = await namesOf(
-    messages.flatMap(nextHopsIn).map(({ index }) => index),
-    netns,
-    readLinks,
-  );
-  return messages.map((message) => {
+  const indexes = new Set<number>();
+  await forEachSlice(messages, (slice) => {
+    for (const { index } of slice.flatMap(nextHopsIn)) indexes.add(index);
+  });
+  const names = await namesOf([...indexes], netns, readLinks);
+  return mapInSlices(messages, (message) => {
     const [family, length, , , shortTable = 0, protocol = 0, , type] = message.body;
     const attributes = attributesOf(message, rtmsgBytes);
     const destination = `${decodeIp(attributes.bytes(RTA.DST)) ?? (family === AF_INET ? "0.0.0.0" : "::")}/${length}`;

@@ -1,5 +1,7 @@
 /** The rules that choose a routing table (ip-rule(8)). */
+
 import type { IpFamily } from "../../base/ip.ts";
+import { mapInSlices } from "../slices.ts";
 import {
   AF_INET,
   AF_INET6,
@@ -72,38 +74,37 @@ export async function listRoutingRules(netns?: string): Promise<readonly (Routin
   // Without a family in the request, the kernel lists the rules of all families that it supports, including multicast.
   const header = struct(fibRuleHdrBytes, []);
   const messages = await dump({ what: "list routing rules", type: RTM.GETRULE, header }, netns);
-  return messages
-    .filter(({ body: [family] }) => family === AF_INET || family === AF_INET6)
-    .map((message) => {
-      const [family, toLength, fromLength, tos, , , , action = 0, flags = 0] = message.body;
-      const attributes = attributesOf(message, fibRuleHdrBytes);
-      const prefix = (type: number, length = 0) =>
-        length > 0 ? `${decodeIp(attributes.bytes(type))}/${length}` : undefined;
-      const priority = attributes.hostU32(FRA.PRIORITY) ?? 0;
-      const suppressed = attributes.hostU32(FRA.SUPPRESS_PREFIXLEN);
-      const mark = attributes.hostU32(FRA.FWMARK);
-      const mask = attributes.hostU32(FRA.FWMASK);
-      return {
-        family: family === AF_INET ? "IPv4" : "IPv6",
-        priority,
-        table: attributes.hostU32(FRA.TABLE) ?? 0,
-        from: prefix(FRA.SRC, fromLength),
-        to: prefix(FRA.DST, toLength),
-        inputDevice: attributes.text(FRA.IIFNAME),
-        markBits: mark === mask ? mark : undefined,
-        suppressPrefixLength: suppressed === noSuppression ? undefined : suppressed,
-        isOther:
-          tos !== 0 ||
-          mark !== mask ||
-          action !== FR_ACT_TO_TBL ||
-          (flags & FIB_RULE_INVERT) !== 0 ||
-          Object.values(OTHER).some((type) => attributes.bytes(type) !== undefined),
-        ...(mark !== undefined && mark !== 0 && mark !== mask && { maskedMark: [mark, mask ?? 0] as const }),
-        ...((flags & FIB_RULE_INVERT) !== 0 && { isInverted: true }),
-        ...(action >= FR_ACT_BLACKHOLE && { discards: true }),
-        deletion: deletionOf(message, `the routing rule ${priority}`),
-      };
-    });
+  const ofIp = messages.filter(({ body }) => body[0] === AF_INET || body[0] === AF_INET6);
+  return mapInSlices(ofIp, (message) => {
+    const [family, toLength, fromLength, tos, , , , action = 0, flags = 0] = message.body;
+    const attributes = attributesOf(message, fibRuleHdrBytes);
+    const prefix = (type: number, length = 0) =>
+      length > 0 ? `${decodeIp(attributes.bytes(type))}/${length}` : undefined;
+    const priority = attributes.hostU32(FRA.PRIORITY) ?? 0;
+    const suppressed = attributes.hostU32(FRA.SUPPRESS_PREFIXLEN);
+    const mark = attributes.hostU32(FRA.FWMARK);
+    const mask = attributes.hostU32(FRA.FWMASK);
+    return {
+      family: family === AF_INET ? "IPv4" : "IPv6",
+      priority,
+      table: attributes.hostU32(FRA.TABLE) ?? 0,
+      from: prefix(FRA.SRC, fromLength),
+      to: prefix(FRA.DST, toLength),
+      inputDevice: attributes.text(FRA.IIFNAME),
+      markBits: mark === mask ? mark : undefined,
+      suppressPrefixLength: suppressed === noSuppression ? undefined : suppressed,
+      isOther:
+        tos !== 0 ||
+        mark !== mask ||
+        action !== FR_ACT_TO_TBL ||
+        (flags & FIB_RULE_INVERT) !== 0 ||
+        Object.values(OTHER).some((type) => attributes.bytes(type) !== undefined),
+      ...(mark !== undefined && mark !== 0 && mark !== mask && { maskedMark: [mark, mask ?? 0] as const }),
+      ...((flags & FIB_RULE_INVERT) !== 0 && { isInverted: true }),
+      ...(action >= FR_ACT_BLACKHOLE && { discards: true }),
+      deletion: deletionOf(message, `the routing rule ${priority}`),
+    };
+  });
 }
 
 /** Adds routing rules. The kernel adds a duplicate if an equal rule exists already. @throws HOST_NETLINK_REFUSED */

@@ -40,6 +40,8 @@ export interface Request {
   readonly attributes?: (to: MessageWriter) => void;
   /** The names of the errnos that do not count as a failure, such as "ENOENT". */
   readonly tolerated?: readonly string[];
+  /** Selects the messages of a dump by what the kernel cannot filter. The others are not kept in memory. */
+  readonly isWanted?: (message: Message) => boolean;
 }
 
 /** Changes and dumps use separate sockets, so that a long dump cannot delay a change. */
@@ -74,7 +76,7 @@ export async function get(question: Request, netns?: string): Promise<Message | 
 }
 
 async function ask(question: Request, flags: number, netns: string | undefined): Promise<readonly Message[]> {
-  const { messages, refusals } = await questions.list(encode([question], flags), netns);
+  const { messages, refusals } = await questions.list(encode([question], flags), netns, question.isWanted);
   const error = refusals[0] && errorOf(question, refusals[0]);
   if (error !== undefined) throw error;
   return messages;

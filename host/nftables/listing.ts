@@ -4,6 +4,7 @@
  */
 
 import type { Attributes, Message } from "../netlink/message.ts";
+import { mapInSlices } from "../slices.ts";
 import { counterObject, endOfInterval, nfta, tableAttribute } from "./attributes.ts";
 import type { Family } from "./compile.ts";
 import { type Data, type Expression, readData, readExpression, verdicts } from "./expressions.ts";
@@ -90,7 +91,7 @@ export async function listTables(netns?: string): Promise<readonly Table[]> {
 
 export async function listChains(netns?: string): Promise<readonly ListedChain[]> {
   const all = await listed({ type: get.chain, family: 0 }, netns);
-  return (all ?? []).map((message) => {
+  return mapInSlices(all ?? [], (message) => {
     const { attributes } = message;
     const hook = attributes.nested(nfta.chain.hook);
     const base = {
@@ -117,7 +118,7 @@ export async function listRules(
     inTable(get.rule, where, (to) => (chain === undefined ? {} : to.text(nfta.rule.chain, chain))),
     netns,
   );
-  return (all ?? []).map((message) => ({
+  return mapInSlices(all ?? [], (message) => ({
     table: tableOf(message),
     chain: message.attributes.text(nfta.rule.chain) ?? "",
     handle: message.attributes.number(nfta.rule.handle) ?? 0,
@@ -128,7 +129,7 @@ export async function listRules(
 /** Lists sets without their elements. `key` is empty for a type that this module does not know. */
 export async function listSets(table: Table, netns?: string): Promise<readonly ListedSet[]> {
   const all = await listed(inTable(get.set, table), netns);
-  return (all ?? []).map(({ attributes }) => {
+  return mapInSlices(all ?? [], ({ attributes }) => {
     const has = (flag: keyof typeof setFlags) => ((attributes.number(nfta.set.flags) ?? 0) & setFlags[flag]) !== 0;
     return {
       name: attributes.text(nfta.set.name) ?? "",
@@ -145,13 +146,12 @@ export async function listAllCounters(
   netns?: string,
 ): Promise<readonly (Counts & { readonly table: Table; readonly name: string })[]> {
   const all = await listed(inTable(get.object, where), netns);
-  return (all ?? [])
-    .filter(({ attributes }) => attributes.number(nfta.obj.type) === counterObject)
-    .map((message) => ({
-      table: tableOf(message),
-      name: message.attributes.text(nfta.obj.name) ?? "",
-      ...countsIn(message.attributes.nested(nfta.obj.data)),
-    }));
+  const counters = (all ?? []).filter(({ attributes }) => attributes.number(nfta.obj.type) === counterObject);
+  return mapInSlices(counters, (message) => ({
+    table: tableOf(message),
+    name: message.attributes.text(nfta.obj.name) ?? "",
+    ...countsIn(message.attributes.nested(nfta.obj.data)),
+  }));
 }
 
 /**
@@ -191,8 +191,11 @@ export async function listElements(
     inTable(get.element, table, (to) => to.text(nfta.setElemList.set, fullNameIn(table, name))),
     netns,
   );
-  const elements = all?.flatMap(({ attributes }) => [...(attributes.nested(nfta.setElemList.elements)?.items() ?? [])]);
-  return elements?.map((element) => elementIn(element, keys, data));
+  return all && mapInSlices(elementsIn(all), (element) => elementIn(element, keys, data));
+}
+
+function* elementsIn(messages: readonly Message[]): Generator<Attributes> {
+  for (const { attributes } of messages) yield* attributes.nested(nfta.setElemList.elements)?.items() ?? [];
 }
 
 /**

@@ -16,7 +16,7 @@ export function memoryPolicyPlatform(enforce: (table: PolicyTable, rules: RuleSe
     establishedOf: () => ({ adopt: nothing, endForbidden: nothing, close() {} }),
     filterBridgedFrames: nothing,
     forgetConnections: nothing,
-    listConnections: async () => [],
+    scanConnections: nothing,
     readHostNetwork: () => ({ addresses: [], egressGateways: [], hasProxy: true }),
     hasDockerProxy: () => true,
   };
