@@ -116,6 +116,7 @@ export class DomainRules {
    */
   async rewrite(): Promise<void> {
     await this.#enforcement.doubt();
+    this.#domain.staleSubjects?.invalidate();
     this.#repairs.advance();
     await this.controller.applied();
   }
@@ -155,7 +156,8 @@ export class DomainRules {
     const compiled = this.#compiler.compile(domain.objects);
     const snapshot = snapshotOf(domain.objects);
     const { resolved } = domain.objects;
-    await this.#enforcement.enforce(compiled.rules);
+    const write = () => this.#enforcement.enforce(compiled.rules);
+    await (domain.staleSubjects?.follow(domain.objects, this.#deps.endpoints.all(), compiled, write) ?? write());
     this.snapshot = snapshot;
     this.resolved = resolved;
     this.#listener.enforced();

@@ -36,16 +36,9 @@ import { egressAddressesOf, isAmong, withFloating } from "./pod-interface.ts";
 const correctAfterMs: readonly Millis[] = [2_500, 12_000];
 /** How many forbidden connections are collected before they are reset. Each batch needs a scan of the containers' sockets. */
 const resetsPerBatch = 16_384;
-/** The most verdicts that a check remembers. */
-const verdictsMax = 4_096;
 const socketProtocols = [ipProtocols.TCP, ipProtocols.UDP];
 
 export interface EstablishedDeps extends Pick<FeatureContext, "clock" | "event"> {
-  /**
-   * Resolves when the latest policies are in force. The result's `subjects` are the addresses on this host for which
-   * policies refuse some connections.
-   */
-  inForce(): Promise<{ readonly subjects: ReadonlySet<string>; readonly judge: Judge }>;
   rows(): readonly EndpointRow[];
   /** Whether containers translate this address to a replica of a service. */
   readonly isServiceAddress: (address: string) => boolean;
@@ -63,21 +56,21 @@ export class EstablishedConnections {
   }
 
   /**
-   * Checks all established connections. Afterwards no packet of a forbidden connection passes this host.
-   * @throws HOST_NETLINK_REFUSED, and the errors of `inForce`
+   * Checks established connections against the rules in force. Afterwards no packet of a forbidden one passes this host.
+   * @param stale the addresses whose connections are checked
+   * @param subjects all addresses on this host for which policies refuse some connections
+   * @throws HOST_NETLINK_REFUSED
    */
-  async endForbidden(): Promise<void> {
-    const { subjects, judge } = await this.#deps.inForce();
-    if (subjects.size === 0) return;
+  async endForbidden(stale: ReadonlySet<string>, subjects: ReadonlySet<string>, judge: Judge): Promise<void> {
     // Wait until no packet is traversing the previous rules, because it could still label its connection as allowed.
     await packetsGone();
-    const isForbidden = forbiddenBy(judge);
     const resets = new Resets(
       this.#deps.rows().filter((row) => isAmong(row, subjects)),
       this.#deps,
     );
     let hasForbidden = false;
-    await scanConnections(subjects, async (connections) => {
+    await scanConnections(stale, async (connections) => {
+      const isForbidden = forbiddenBy(judge);
       const { forbidden = [], others = [] } = Object.groupBy(connections, (connection) =>
         isForbidden(connection) ? "forbidden" : "others",
       );
@@ -89,7 +82,7 @@ export class EstablishedConnections {
     // Reset the forbidden connections before relabelling them, because afterwards the rules would drop the resets too.
     // A second scan finds them again, so that they need not be kept in memory.
     await resets.flush();
-    await scanConnections(subjects, relabel);
+    await scanConnections(stale, relabel);
   }
 
   /**
@@ -153,7 +146,7 @@ function relabel(connections: readonly TrackedConnection[]): Promise<void> {
   return relabelConnections(judged, { set: connectionLabels.older, clear: connectionLabels.allowed });
 }
 
-/** Returns a test for whether a connection is a TCP connection that policies forbid. */
+/** Returns a test for whether a connection is a TCP connection that policies forbid. It caches the verdicts. */
 function forbiddenBy(judge: Judge): (connection: TrackedConnection) => boolean {
   const verdicts = new Map<string, boolean>();
   return ({ protocol, client, server, dialled }) => {
@@ -161,7 +154,6 @@ function forbiddenBy(judge: Judge): (connection: TrackedConnection) => boolean {
     // Skip DNS connections with destination NAT. Whether they are exempt depends on the address before NAT, which
     // `judge` does not get.
     if (dialled.port === 53 && dialled.address !== server.address) return false;
-    if (verdicts.size >= verdictsMax) verdicts.clear();
     const isDenied = () =>
       judge(client.address, server.address, { protocol: "TCP", port: server.port }).verdict === "denied";
     return getOrCreate(verdicts, `${client.address} ${textOf(server)}`, isDenied);

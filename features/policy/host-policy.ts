@@ -20,6 +20,7 @@ import { BackgroundJobs } from "../../base/background-jobs.ts";
 import { derived, type Input } from "../../base/input.ts";
 import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
+import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import { everyMsWhile, type Task } from "../../host/system/periodic.ts";
@@ -112,13 +113,12 @@ export class HostPolicy {
       event: deps.event,
       rows: () => deps.endpoints.all(),
       isServiceAddress: (address) => this.#isServiceAddress(address),
-      inForce: () => this.#meshInForce(),
-      reversed: () => this.#connectionCheck.schedule(),
+      reversed: () => this.#scheduleFullCheck(),
     });
     this.#connectionCheck = new ConnectionCheck({
       ...deps,
       hasSubjects: () => this.#meshRules.isFiltering,
-      endForbidden: () => this.#established.endForbidden(),
+      endForbidden: () => this.#endForbidden(),
     });
     const listener = {
       enforced: () => deps.enforced(),
@@ -153,7 +153,7 @@ export class HostPolicy {
     revisions.members.watch(() => this.#cluster.readName());
     const handovers = new AddressHandovers(this.#deps.clock, (key) => this.testedKeys.get().has(key));
     directory.watch((change) => {
-      if (this.#meshRules.isFiltering && handovers.read(change)) this.#connectionCheck.schedule();
+      if (this.#meshRules.isFiltering && handovers.read(change)) this.#scheduleFullCheck();
       this.#mesh.readDirectory(change);
       this.#cluster.readDirectory(change);
     });
@@ -498,10 +498,33 @@ export class HostPolicy {
     return answer;
   }
 
-  async #meshInForce() {
-    await this.#meshRules.controller.applied();
-    const { closed = [], restricted = [] } = this.#meshRules.compiled ?? {};
-    return { subjects: new Set([...closed, ...restricted]), judge: this.#judge() };
+  #scheduleFullCheck(): void {
+    this.#mesh.staleSubjects.invalidate();
+    this.#connectionCheck.schedule();
+  }
+
+  #endForbidden(): Promise<void> {
+    return this.#mesh.staleSubjects.take(
+      () => this.#meshRules.controller.applied(),
+      (stale) => {
+        const { closed = [], restricted = [] } = this.#meshRules.compiled ?? {};
+        return this.#established.endForbidden(stale, new Set([...closed, ...restricted]), this.#judgeForCheck());
+      },
+    );
+  }
+
+  /**
+   * Returns a judge that denies only what both the present rules and the latest rules deny. A check takes a while, and
+   * must not reset the connection of a client that has started meanwhile. Stricter rules get a check of their own.
+   */
+  #judgeForCheck(): Judge {
+    const first = this.#judge();
+    const latest = new WeakMap([[this.#meshRules.snapshot, first]]);
+    return (from, to, service) => {
+      const decision = first(from, to, service);
+      if (decision.verdict !== "denied") return decision;
+      return getOrCreate(latest, this.#meshRules.snapshot, () => this.#judge())(from, to, service);
+    };
   }
 
   #judge(): Judge {

@@ -22,6 +22,7 @@ import { addressesByTag, egressAddressesOf, isAmong, withFloating } from "./pod-
 import { type PolicyDomain, policyDomainOf } from "./policy-domain.ts";
 import { proxyGuard } from "./proxy-guard.ts";
 import { ResolvedAddresses } from "./resolved-addresses.ts";
+import { StaleSubjects } from "./stale-subjects.ts";
 
 export class MeshDomain implements PolicyDomain {
   readonly source = "mesh";
@@ -30,6 +31,7 @@ export class MeshDomain implements PolicyDomain {
   readonly alwaysFiltersBridge = false;
   readonly shared: MeshObjects;
   readonly resolved: ResolvedAddresses;
+  readonly staleSubjects = new StaleSubjects();
   readonly #deps: PolicyDeps;
   readonly #hasAgent: () => boolean;
   readonly #others: OtherDomains;

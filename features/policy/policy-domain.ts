@@ -2,12 +2,14 @@
  * Decides whose policies apply to an interface of this host: those of its cluster or those of the mesh
  * (features/policy/README.md#policy-domains).
  */
+
 import type { Input } from "../../base/input.ts";
 import type { TableSpec } from "../../host/kernel/state.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Compiled } from "./compiler/compile.ts";
 import type { Guarded } from "./group-guard.ts";
 import type { Objects, PodSource } from "./objects/objects.ts";
+import type { StaleSubjects } from "./stale-subjects.ts";
 
 /**
  * Returns the policy domain of an interface. Labels and addresses must not decide this, because a pod's author may
@@ -24,6 +26,8 @@ export function policyDomainOf({ isPod }: Pick<EndpointRow, "isPod">, hasAgent: 
 export interface PolicyDomain {
   readonly source: PodSource;
   readonly objects: Objects;
+  /** Present if this domain's policies also end established connections. */
+  readonly staleSubjects?: StaleSubjects;
   /** Advances when `objects` have changed in a way that can affect a rule. */
   readonly revision: Input<number>;
   /**

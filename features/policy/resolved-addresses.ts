@@ -101,8 +101,8 @@ export class ResolvedAddresses {
   }
 
   /**
-   * Postpones the expiry of the resolved addresses to which containers are still connected. Any change of a policy
-   * makes the rules check all connections again (established.ts), so an address must stay permitted while a connection
+   * Postpones the expiry of the resolved addresses to which containers are still connected. A change of a policy
+   * makes the rules check connections again (established.ts), so an address must stay permitted while a connection
    * uses it.
    * @throws HOST_NETLINK_REFUSED
    */

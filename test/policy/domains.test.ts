@@ -23,6 +23,7 @@ import { ConnectionCheck } from "../../features/policy/connection-check.ts";
 import { policyContribution, policyIdentityOf } from "../../features/policy/decision.ts";
 import type { PolicyDeps } from "../../features/policy/deps.ts";
 import { HostPolicy } from "../../features/policy/host-policy.ts";
+import type { Judge } from "../../features/policy/judge.ts";
 import { type PolicyTable, policyTables } from "../../features/policy/listing.ts";
 import { readObjects } from "../../features/policy/objects/read-objects.ts";
 import { SelectedLabels } from "../../features/policy/selected-labels.ts";
@@ -77,6 +78,17 @@ async function hostOf(mesh: MemoryMesh, domain: Domain, earlier?: Remains) {
   const platform = memoryPolicyPlatform(async (table, rules) => {
     if (locked.has(table)) throw new Error("locked");
     tables.set(table, rules);
+  });
+  /** The addresses whose connections each check has scanned, and the judge of each check. */
+  const scans: string[][] = [];
+  const judges: Judge[] = [];
+  platform.establishedOf = () => ({
+    adopt: nothing,
+    async endForbidden(stale, _subjects, judge) {
+      scans.push([...stale].filter((address) => address.startsWith("10.")));
+      judges.push(judge);
+    },
+    close() {},
   });
   const services = vi.fn((): Services => ({ offers: [], client: undefined }));
   const time = { ms: 0 };
@@ -176,7 +188,7 @@ async function hostOf(mesh: MemoryMesh, domain: Domain, earlier?: Remains) {
     };
     return [passes(peer, own) ? "in" : [], passes(own, peer) ? "out" : []].flat().join();
   }
-  return { ...host, time, selected, policy, services, decision, tables, locked, run, rulesLet, open };
+  return { ...host, time, selected, policy, services, decision, tables, locked, scans, judges, run, rulesLet, open };
 }
 
 async function mixedMesh() {
@@ -635,3 +647,48 @@ test.each([
     expect(schedule.mock.calls.length > 0).toBe(isChecked);
   },
 );
+
+test("a policy scans only the connections of the containers that it, or an earlier change, may affect", async () => {
+  const { mesh, home } = await mixedMesh();
+  const front = { ...honest, labels: { tier: "front" } };
+  const policies = [allowing(testing("In"))];
+  await home.run(front, policies);
+  let count = 0;
+  const scansForUnrelated = async (host = home) => {
+    // A restarted router waits for its first check, whose timer never fires here.
+    if (host === home) await mesh.settled();
+    host.scans.length = 0;
+    const metadata = { namespace: "shop", name: `unrelated-${count++}` };
+    const unrelated = { metadata, spec: { podSelector: { matchLabels: { app: "nobody" } } } };
+    const kind = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy" };
+    await host.policy.apply([...policies, unrelated].map((policy) => ({ ...kind, ...policy })));
+    return host.scans;
+  };
+  expect(await scansForUnrelated()).toEqual([]);
+
+  await home.put(rowOf("client", "10.32.0.3", { labelled: front }));
+  await home.put(rowOf("replica", "10.32.0.4", { labelled: { namespace: "shop", labels: { app: "db" } } }));
+  await home.put(rowOf("job", "10.32.0.5", { labelled: { namespace: "ci", labels: {} } }));
+  expect(await scansForUnrelated(), "containers have started").toEqual([]);
+  home.table.remove([rowOf("job", "10.32.0.5").hostInterface]);
+  expect(await scansForUnrelated(), "a container that no rule names has stopped").toEqual([]);
+
+  const all = [[domains.home.db, "10.32.0.4"]];
+  home.table.remove([rowOf("client", "10.32.0.3").hostInterface]);
+  expect(await scansForUnrelated(), "a client has stopped").toEqual(all);
+  await home.policy.rewrite();
+  expect(await scansForUnrelated(), "the rules were repaired").toEqual(all);
+  expect(await scansForUnrelated()).toEqual([]);
+  expect(await scansForUnrelated(await hostOf(mesh, "home", home)), "the router has restarted").toEqual(all);
+});
+
+test("a check that is under way spares the connections of a client that starts meanwhile", async () => {
+  const { mesh, home } = await mixedMesh();
+  const front = { ...honest, labels: { tier: "front" } };
+  await home.run(front, [allowing(testing("In"))]);
+  const verdict = () => home.judges[0]?.("10.32.0.3", domains.home.db, service).verdict;
+  expect(verdict()).toBe("denied");
+  await home.put(rowOf("client", "10.32.0.3", { labelled: front }));
+  await mesh.settled();
+  expect(verdict()).toBe("allowed");
+});

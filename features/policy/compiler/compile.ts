@@ -22,6 +22,7 @@ import { byDefault } from "./tiers.ts";
 
 export interface Compiled {
   readonly rules: RuleSet;
+  readonly subjects: Subjects;
   /** Addresses of pods that refuse some connections to them. */
   readonly closed: ReadonlySet<string>;
   /** Addresses of pods that may not make some connections. */
@@ -32,7 +33,6 @@ export interface Compiled {
 
 /** The part of the result that depends only on this host's pods, the policies and the namespaces. */
 interface Isolated extends Omit<Compiled, "rules"> {
-  readonly subjects: Subjects;
   readonly ruleGroup: RuleGroup;
   /** The rules for connections from pods to the host itself. Undefined if all pods may connect to the host. */
   readonly hostRules: RuleGroup | undefined;
@@ -57,7 +57,7 @@ export class Compiler {
       if (resolved !== undefined) rules.set("resolved", resolved);
       for (const direction of directions) this.#rulesOf(direction, subjects, cluster).compile(cluster, rules);
     } else this.#directions.clear();
-    return { rules, closed, restricted, cut };
+    return { rules, subjects, closed, restricted, cut };
   }
 
   #isolatedIn({ here, policies, namespaces, judgesHost, egressAddresses }: Cluster): Isolated {

@@ -63,7 +63,7 @@ const neighbourDiscovery = [
 
 /**
  * The bit numbers of two of the kernel's 128 conntrack labels. After a change of the mesh's policies, the router sets
- * `older` and clears `allowed` on the connections of all selected containers (`established.ts`). The rules set
+ * `older` and clears `allowed` on the connections of the affected containers (`established.ts`). The rules set
  * `allowed` again once they have checked the connection against the new policies.
  */
 export const connectionLabels = { older: 104, allowed: 105 } as const;
