@@ -27,11 +27,16 @@ export async function forEachSlice<Item>(
   if (slice.length > 0) await visit(slice);
 }
 
+/** Like `Array.prototype.forEach`, in slices. */
+export function forEachInSlices<Item>(items: Iterable<Item>, visit: (item: Item) => void): Promise<void> {
+  return forEachSlice(items, (slice) => {
+    for (const item of slice) visit(item);
+  });
+}
+
 /** Like `Array.prototype.map`, in slices. */
 export async function mapInSlices<Item, Result>(items: Iterable<Item>, map: (item: Item) => Result): Promise<Result[]> {
   const results: Result[] = [];
-  await forEachSlice(items, (slice) => {
-    for (const item of slice) results.push(map(item));
-  });
+  await forEachInSlices(items, (item) => results.push(map(item)));
   return results;
 }

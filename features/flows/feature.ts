@@ -23,6 +23,7 @@ import type { AnnouncedProbe, PageQuestion } from "../../gossip/survey/wire.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { dnsPort, serverPorts } from "../../host/filter/dns-ports.ts";
 import { oneAtATime } from "../../host/serialize.ts";
+import { entriesPerSlice, forEachInSlices } from "../../host/slices.ts";
 import { everyMsWhile, idleMs, type Task } from "../../host/system/periodic.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import { recordPages } from "../containers/record-entry.ts";
@@ -317,21 +318,22 @@ export class HostFlows {
     if (this.#isCounting) await this.#read();
   }
 
-  #take({ counts, beganAt, weight, watchedMs, hasSkippedDatagrams }: Reading): void {
+  async #take({ counts, beganAt, weight, watchedMs, hasSkippedDatagrams }: Reading): Promise<void> {
     const now = this.#deps.clock.now();
     const week = this.#week;
     const { mac } = this.#deps;
     const past: Past = {
       ends: this.#holders.endsFinder((client, address) => this.#nameOf(client, address)),
-      verdict: this.#verdicts.judge(),
+      verdict: this.#verdicts.judge(counts.flows.length > entriesPerSlice),
       isOwn: (key, grown) =>
         grown.some((flow) => this.#isOwnService(flow) || this.#isResolverQuery(flow, past)) ||
         this.#probes.excuse(key, grown),
     };
     week.advance(watchedMs);
     // Flows that only pass through this host are not recorded here. The hosts of their client and server record them.
-    for (const flow of this.#table.take(now, counts, weight, past))
+    await forEachInSlices(await this.#table.take(now, counts, weight, past), (flow) => {
       if (flow.from.host === mac || flow.to.host === mac) this.#record(flow, now);
+    });
     this.#probes.expire(now);
     this.#verdicts.forgetBefore(beganAt);
 

@@ -8,6 +8,7 @@ import type { Millis } from "../../base/time.ts";
 import type { Kernel } from "../../host/kernel/state.ts";
 import { listCounters, listElements } from "../../host/nftables/listing.ts";
 import type { Table } from "../../host/nftables/transaction.ts";
+import { forEachInSlices } from "../../host/slices.ts";
 import { type Counting, flowRules, flowTables } from "./flow-rules.ts";
 import { type FlowSet, type Kind, mainSets, spareSets, timeoutMs } from "./flow-sets.ts";
 import { excessSets } from "./spare-rules.ts";
@@ -76,7 +77,7 @@ export async function countFlows(netns?: string): Promise<FlowCounts | undefined
     counts.missed += packetsOf("missed");
     counts.lost += packetsOf("lost");
     const sets = packetsOf("spared") > 0 ? [...mainSets, ...spareSets] : mainSets;
-    pushAll(counts.flows, (await Promise.all(sets.map((set) => flowsIn(table, set, netns)))).flat());
+    for (const flows of await Promise.all(sets.map((set) => flowsIn(table, set, netns)))) pushAll(counts.flows, flows);
     for (const set of packetsOf("spared") > 0 ? excessSets : [])
       for (const { key, remainingMs } of (await listElements(table, set, netns)) ?? [])
         counts.excessive.push({ client: key[0] as string, lastAt: renewedAt(performance.now(), remainingMs) });
@@ -87,12 +88,14 @@ export async function countFlows(netns?: string): Promise<FlowCounts | undefined
 async function flowsIn(table: Table, set: FlowSet, netns?: string): Promise<readonly CountedFlow[]> {
   const elements = (await listElements(table, set, netns)) ?? [];
   const now = performance.now();
-  return elements.flatMap(({ key, counts, remainingMs }) => {
+  const flows: CountedFlow[] = [];
+  await forEachInSlices(elements, ({ key, counts, remainingMs }) => {
     const [client, server, protocol, port] = key as readonly [string, string, number, number?];
-    if (counts === undefined || isGroup(server)) return [];
+    if (counts === undefined || isGroup(server)) return;
     const lastAt = renewedAt(now, remainingMs);
-    return { client, server, protocol, port, kind: set.kind, family: table.family, ...counts, lastAt };
+    flows.push({ client, server, protocol, port, kind: set.kind, family: table.family, ...counts, lastAt });
   });
+  return flows;
 }
 
 function renewedAt(now: Millis, remainingMs = 0): Millis {

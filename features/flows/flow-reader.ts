@@ -28,7 +28,7 @@ interface Deps extends Pick<FeatureContext, "kernel" | "event" | "clock"> {
   readonly platform: FlowsPlatform;
   /** The mesh's IPv4 range, as a prefix. */
   range(): string;
-  take(reading: Reading): void;
+  take(reading: Reading): Promise<void>;
 }
 
 /** The packets per second above which the host samples. Counting every packet at this rate takes 1% of a processor. */
@@ -160,7 +160,8 @@ export class FlowReader {
     this.#datagrams = counts.flows
       .filter(({ family, protocol }) => family === "bridge" && protocol !== IPPROTO_TCP)
       .reduce((sum, counted) => sum + (isSpare(counted) ? 0 : counted.packets), 0);
-    this.#deps.take({ counts, beganAt, weight, watchedMs, hasSkippedDatagrams: this.#hasSkippedDatagrams });
+    const hasSkippedDatagrams = this.#hasSkippedDatagrams;
     this.#hasSkippedDatagrams = this.#packets === "tracked openings";
+    await this.#deps.take({ counts, beganAt, weight, watchedMs, hasSkippedDatagrams });
   }
 }

@@ -29,15 +29,15 @@ const pastWith = (name: string, verdict: "allowed" | "denied", policy: string): 
 const past = pastWith("web", "allowed", "open");
 const counts = (...flows: readonly CountedFlow[]) => ({ flows, missed: 0 });
 
-test("all that was counted within the hour is told, whenever it was read, and nothing that is older", () => {
+test("all that was counted within the hour is told, whenever it was read, and nothing that is older", async () => {
   // How many packets pass in each minute; 0 ends the kernel's counter, which then begins anew.
-  fc.assert(
-    fc.property(fc.array(fc.nat(3), { minLength: 1, maxLength: 200 }), (passing) => {
+  await fc.assert(
+    fc.asyncProperty(fc.array(fc.nat(3), { minLength: 1, maxLength: 200 }), async (passing) => {
       const table = new FlowTable();
       let counter = 0;
       for (const [at, packets] of passing.entries()) {
         counter = packets === 0 ? 0 : counter + packets;
-        table.take(at * minute, counter === 0 ? counts() : counts(counted(counter)), 1, past);
+        await table.take(at * minute, counter === 0 ? counts() : counts(counted(counter)), 1, past);
       }
       const sumOf = (minutes: number) => passing.slice(-minutes).reduce((sum, packets) => sum + packets, 0);
       const told = table.list((passing.length - 1) * minute)[0]?.out.packets ?? 0;
@@ -47,14 +47,26 @@ test("all that was counted within the hour is told, whenever it was read, and no
   );
 });
 
-test("a flood of flows finds an end, is counted, and leaves room for other clients", () => {
+test("a flood of flows finds an end, is counted, and leaves room for other clients", async () => {
   const table = new FlowTable();
-  table.take(0, counts(counted(1, { client: "10.32.0.3" })), 1, pastWith("early", "allowed", "open"));
-  table.take(0, counts(...Array.from({ length: 5_000 }, (_, port) => counted(1, { port }))), 1, past);
-  table.take(0, counts(counted(1, { client: "10.32.0.4" })), 1, pastWith("late", "allowed", "open"));
+  await table.take(0, counts(counted(1, { client: "10.32.0.3" })), 1, pastWith("early", "allowed", "open"));
+  await table.take(0, counts(...Array.from({ length: 5_000 }, (_, port) => counted(1, { port }))), 1, past);
+  await table.take(0, counts(counted(1, { client: "10.32.0.4" })), 1, pastWith("late", "allowed", "open"));
   expect(table.list(0)).toHaveLength(4_096);
   expect(table.list(0).flatMap(({ from }) => (from.name === "web" ? [] : from.name))).toEqual(["early", "late"]);
   expect(table.missed).toBe(5_002 - 4_096);
+});
+
+test("a flood of flows is judged in slices, between which the event loop runs", async () => {
+  const inTurn = { now: 0, most: 0 };
+  const verdict: Past["verdict"] = (...asked) => {
+    if (inTurn.now++ === 0) setImmediate(() => Object.assign(inTurn, { now: 0 }));
+    inTurn.most = Math.max(inTurn.most, inTurn.now);
+    return past.verdict(...asked);
+  };
+  const flood = Array.from({ length: 1_000 }, (_, port) => counted(1, { port }));
+  expect(await new FlowTable().take(0, counts(...flood), 1, { ...past, verdict })).toHaveLength(1_000);
+  expect(inTurn.most).toBe(256);
 });
 
 const onBridge = (kind: CountedFlow["kind"], bytes: number, rest: Partial<CountedFlow> = {}) =>
@@ -73,28 +85,28 @@ test.each([
   ["datagrams in one direction", false, [onBridge("sent", 40, udp)]],
   ["datagrams from a low port, without a client", false, [onBridge("returned", 40, udp)]],
   ["datagrams in both directions", true, [onBridge("sent", 40, udp), onBridge("returned", 40, udp)]],
-])("%s: answered is %s", (_, answered, counters) => {
-  expect(new FlowTable().take(0, counts(...counters), 1, past)).toMatchObject([{ answered }]);
+])("%s: answered is %s", async (_, answered, counters) => {
+  expect(await new FlowTable().take(0, counts(...counters), 1, past)).toMatchObject([{ answered }]);
 });
 
-test("of a sample each packet stands for as many as it was drawn from", () => {
+test("of a sample each packet stands for as many as it was drawn from", async () => {
   const table = new FlowTable();
-  table.take(0, { flows: [counted(10)], missed: 1 }, 1, past);
-  table.take(minute, { flows: [counted(12)], missed: 3 }, 16, past);
-  table.take(2 * minute, { flows: [counted(13)], missed: 3 }, 1, past);
+  await table.take(0, { flows: [counted(10)], missed: 1 }, 1, past);
+  await table.take(minute, { flows: [counted(12)], missed: 3 }, 16, past);
+  await table.take(2 * minute, { flows: [counted(13)], missed: 3 }, 1, past);
   expect(table.list(2 * minute)[0]?.out).toEqual({ packets: 10 + 32 + 1, bytes: 4_300 });
   expect(table.missed).toBe(1 + 32);
 });
 
-test("a connection keeps its verdict, and new ones with another verdict or another client are other flows", () => {
+test("a connection keeps its verdict, and new ones with another verdict or another client are other flows", async () => {
   const table = new FlowTable();
-  const take = (opening: number, later: number, then: Past) => {
+  const take = async (opening: number, later: number, then: Past) => {
     const all = [counted(later), counted(later, { kind: "returned" }), counted(opening, { kind: "opening" })];
-    table.take(0, counts(...all), 1, then);
+    await table.take(0, counts(...all), 1, then);
   };
-  take(1, 10, past);
-  take(4, 20, pastWith("web", "denied", "closed"));
-  take(5, 21, pastWith("next", "allowed", "open"));
+  await take(1, 10, past);
+  await take(4, 20, pastWith("web", "denied", "closed"));
+  await take(5, 21, pastWith("next", "allowed", "open"));
   expect(
     table
       .list(0)
@@ -120,14 +132,14 @@ test.each([
   ["a SYN that is answered against the verdict", dropped, [syn, onBridge("returned", 60)], "allowed"],
   ["an unanswered SYN that another host decides on", undecided, [syn], "unknown"],
   ["the same with a reset", undecided, [syn, onBridge("returned", 40)], "allowed"],
-])("%s has its true verdict", (_, then, counters, verdict) => {
-  expect(new FlowTable().take(0, counts(...counters), 1, then)).toMatchObject([{ verdict }]);
+])("%s has its true verdict", async (_, then, counters, verdict) => {
+  expect(await new FlowTable().take(0, counts(...counters), 1, then)).toMatchObject([{ verdict }]);
 });
 
-test("a reading between a SYN and its answer leaves no unknown flow behind", () => {
+test("a reading between a SYN and its answer leaves no unknown flow behind", async () => {
   const table = new FlowTable();
-  table.take(0, counts(syn), 1, undecided);
-  table.take(1, counts(syn, onBridge("returned", 60, { lastAt: 1 })), 1, undecided);
+  await table.take(0, counts(syn), 1, undecided);
+  await table.take(1, counts(syn, onBridge("returned", 60, { lastAt: 1 })), 1, undecided);
   expect(table.list(1).map(({ verdict, reason }) => [verdict, reason])).toEqual([["allowed", undefined]]);
 });
 
@@ -142,20 +154,25 @@ const verdictsIn = (table: FlowTable) => table.list(minute).map(({ verdict, out 
 test.each([
   ["answered", 2, ["allowed 2"]],
   ["unanswered", 1, ["allowed 1", "denied 1"]],
-])("a second connection that another host should deny is %s", (_, replies, expected) => {
+])("a second connection that another host should deny is %s", async (_, replies, expected) => {
   const table = new FlowTable();
-  table.take(1_000, counts(counted(1, { kind: "opening" }), counted(1, { kind: "returned" })), 1, droppedElsewhere);
+  await table.take(
+    1_000,
+    counts(counted(1, { kind: "opening" }), counted(1, { kind: "returned" })),
+    1,
+    droppedElsewhere,
+  );
   const again = [counted(2, { kind: "opening", lastAt: 2_000 }), counted(replies, { kind: "returned", lastAt: 2_001 })];
-  table.take(3_000, counts(...again), 1, droppedElsewhere);
+  await table.take(3_000, counts(...again), 1, droppedElsewhere);
   expect(verdictsIn(table)).toEqual(expected);
 });
 
 test.each([
   ["an answer", [onBridge("returned", 60, { lastAt: 30 })], ["allowed 2"]],
   ["silence", [], ["denied 2"]],
-])("another host's denial waits for %s if the reading follows the SYN at once", (_, replies, expected) => {
+])("another host's denial waits for %s if the reading follows the SYN at once", async (_, replies, expected) => {
   const table = new FlowTable();
-  expect(table.take(10, counts(syn), 1, droppedElsewhere)).toEqual([]);
-  table.take(1_000, counts(syn, ...replies), 1, droppedElsewhere);
+  expect(await table.take(10, counts(syn), 1, droppedElsewhere)).toEqual([]);
+  await table.take(1_000, counts(syn, ...replies), 1, droppedElsewhere);
   expect(verdictsIn(table)).toEqual(expected);
 });

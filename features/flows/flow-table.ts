@@ -1,7 +1,7 @@
 /**
  * The flows of the last hour. Each reading of the kernel's counters adds their increase to the current time slice, and
  * slices older than an hour are removed. A slice holds at most `flowsMax` flows, which their clients share fairly. The
- * packets of further flows are only added to `missed`. The module is pure.
+ * packets of further flows are only added to `missed`.
  *
  * A flow keeps the client, the server and the verdict that it had when it began. A new connection for which any of
  * these differs is a separate flow
@@ -9,7 +9,9 @@
  */
 import type { FlowView } from "../../api/mesh-map.ts";
 import { maxOf } from "../../base/lists.ts";
+import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
+import { forEachInSlices } from "../../host/slices.ts";
 import { FairTable } from "./fair-table.ts";
 import { type CountedFlow, type FlowCounts, type FlowKey, isReturn, isSpare, textOfKey } from "./flow-counters.ts";
 import { connectionKeyOf, identityOf, ownerOf } from "./flow-identity.ts";
@@ -111,37 +113,42 @@ export class FlowTable {
   /**
    * Adds a reading of the kernel's counters, taken at `now`. Returns the flows that had packets since the last call,
    * including those that found no room in the table. A flow that another host should deny is left for a later call
-   * until its server has been silent for `silenceMs`.
+   * until its server has been silent for `silenceMs`. A long reading lets the event loop run. Calls must not overlap.
    * @param weight the sampling factor: each counted packet represents this many packets
    */
-  take(now: Millis, counts: Pick<FlowCounts, "flows" | "missed">, weight: number, past: Past): readonly Flow[] {
-    const { flows: counted, missed } = counts;
-    const hasClient = new Set(counted.filter((counter) => !isReturn(counter)).map(textOfKey));
-    const hasServer = new Set(counted.filter(isReturn).map(textOfKey));
-    const grownByKey = Map.groupBy(this.#growthOf(counted), textOfKey);
-    const judged = this.#held.map((held) => {
-      const isContradicted = grownByKey.get(held.key)?.some(isReturn);
-      return isContradicted ? { ...held, flow: { ...held.flow, ...unenforced }, needsSilence: false } : held;
-    });
-    for (const [key, grown] of grownByKey) {
-      if (past.isOwn(key, grown)) continue;
-      const senders = { hasClient: hasClient.has(key), hasServer: hasServer.has(key) };
-      for (const { needsSilence = false, ...flow } of this.#flowsOf(grown, senders, weight, past))
-        judged.push({ key, flow, needsSilence });
-    }
-    const isTooRecent = ({ flow, needsSilence }: JudgedFlow) => needsSilence && now - flow.lastAt < silenceMs;
-    this.#held = judged.filter(isTooRecent);
+  async take(
+    now: Millis,
+    counts: Pick<FlowCounts, "flows" | "missed">,
+    weight: number,
+    past: Past,
+  ): Promise<readonly Flow[]> {
+    const { hasClient, hasServer, grownByKey } = await this.#compare(counts.flows);
+    const held: JudgedFlow[] = [];
     const seen = new Map<string, Flow>();
-    for (const { flow } of judged.filter((candidate) => !isTooRecent(candidate))) {
+    const place = (judged: JudgedFlow) => {
+      const { flow, needsSilence } = judged;
       // Flows to different addresses of one DNS name stay separate here, because each address may have other names too.
       const name = `${nameOf(flow)} ${flow.to.address}`;
-      seen.set(name, merged(seen.get(name), flow));
-    }
-    for (const flow of seen.values()) this.add(now, flow);
-    const present = new Set(counted.map(textOfKey));
-    this.#passed = new Map([...this.#passed].filter(([key]) => present.has(key)));
-    this.missed += Math.round(weight * Math.max(0, missed - this.#missedBefore));
-    this.#missedBefore = missed;
+      if (needsSilence && now - flow.lastAt < silenceMs) held.push(judged);
+      else seen.set(name, merged(seen.get(name), flow));
+    };
+    await forEachInSlices(this.#held, (earlier) => {
+      const isContradicted = grownByKey.get(earlier.key)?.some(isReturn);
+      place(isContradicted ? { ...earlier, flow: { ...earlier.flow, ...unenforced }, needsSilence: false } : earlier);
+    });
+    await forEachInSlices(grownByKey, ([key, grown]) => {
+      if (past.isOwn(key, grown)) return;
+      const senders = { hasClient: hasClient.has(key), hasServer: hasServer.has(key) };
+      for (const { needsSilence = false, ...flow } of this.#flowsOf(grown, senders, weight, past))
+        place({ key, flow, needsSilence });
+    });
+    this.#held = held;
+    await forEachInSlices(seen.values(), (flow) => this.add(now, flow));
+    await forEachInSlices(this.#passed.keys(), (key) => {
+      if (!hasClient.has(key) && !hasServer.has(key)) this.#passed.delete(key);
+    });
+    this.missed += Math.round(weight * Math.max(0, counts.missed - this.#missedBefore));
+    this.#missedBefore = counts.missed;
     this.#readAt = now;
     return [...seen.values()];
   }
@@ -165,23 +172,31 @@ export class FlowTable {
     return [...all.values()].toSorted((a, b) => bytesOf(b) - bytesOf(a));
   }
 
-  #growthOf(counted: readonly CountedFlow[]): Grown {
+  /** Compares the counters with those of the last reading. The result's sets and map have the texts of flow keys. */
+  async #compare(counted: readonly CountedFlow[]) {
     const before = this.#before;
     this.#before = new Map();
-    return counted.flatMap((counter) => {
+    const hasClient = new Set<string>();
+    const hasServer = new Set<string>();
+    const grownByKey = new Map<string, Grown[number][]>();
+    await forEachInSlices(counted, (counter) => {
       const { family, kind, packets, bytes } = counter;
-      const name = `${family} ${kind} ${textOfKey(counter)}`;
+      const key = textOfKey(counter);
+      (isReturn(counter) ? hasServer : hasClient).add(key);
+      const name = `${family} ${kind} ${key}`;
       this.#before.set(name, { packets, bytes });
       const known = before.get(name) ?? none;
       // A counter that has decreased belongs to an element that expired and was created again, so it counts from zero.
       const earlier = known.packets > packets ? none : known;
-      if (packets === earlier.packets) return [];
+      if (packets === earlier.packets) return;
       const readAt = this.#readAt ?? counter.lastAt;
       // A spare (overflow) set knows only the time of the first packet, so use at least the time of the last reading.
       const lastAt = isSpare(counter) ? Math.max(counter.lastAt, readAt) : counter.lastAt;
       const firstAt = packets === 1 ? lastAt : Math.min(lastAt, readAt);
-      return { ...counter, packets: packets - earlier.packets, bytes: bytes - earlier.bytes, firstAt, lastAt };
+      const grown = { ...counter, packets: packets - earlier.packets, bytes: bytes - earlier.bytes, firstAt, lastAt };
+      getOrCreate(grownByKey, key, () => []).push(grown);
     });
+    return { hasClient, hasServer, grownByKey };
   }
 
   /** Converts one key's new packets to flows. */

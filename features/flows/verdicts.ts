@@ -74,12 +74,17 @@ export class FlowVerdicts {
     this.#changedAt = undefined;
   }
 
-  /** Captures the present state, and returns the function that judges one reading's flows. */
-  judge(): (flow: FlowKey, ends: Ends, time: Millis) => Judgement {
+  /**
+   * Captures the present state, and returns the function that judges one reading's flows.
+   * @param isSliced whether the state may change while that function is in use
+   */
+  judge(isSliced: boolean): (flow: FlowKey, ends: Ends, time: Millis) => Judgement {
     this.capture();
     // The present state is read afresh, because some facts change without a notification, such as resolved addresses.
-    const snapshots = [...this.#history.slice(0, -1).map(({ snapshot }) => snapshot), this.#deps.decisions.local()];
-    return (flow, ends, time) => this.#verdictOn(this.#snapshotFor(snapshots, this.#indexAt(time), ends), flow, ends);
+    const present = isSliced ? this.#deps.decisions.capture() : this.#deps.decisions.local();
+    const snapshots = [...this.#history.slice(0, -1).map(({ snapshot }) => snapshot), present];
+    const indexAt = (time: Millis) => Math.min(this.#indexAt(time), snapshots.length - 1);
+    return (flow, ends, time) => this.#verdictOn(this.#snapshotFor(snapshots, indexAt(time), ends), flow, ends);
   }
 
   #indexAt(time: Millis): number {
