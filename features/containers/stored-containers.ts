@@ -14,6 +14,7 @@ import { isSameJson, jsonIn } from "../../base/json/values.ts";
 import type { Millis } from "../../base/time.ts";
 import { identityOf, isClosed, isRuntimeId, startsClosed } from "../../host/containers/attachment.ts";
 import type { ImageLabels } from "../../host/runtimes/container-labels.ts";
+import { forEachSlice } from "../../host/slices.ts";
 import { quarantineMs } from "../../ipam-crdt/assigned-addresses.ts";
 import type { FeatureContext } from "../feature.ts";
 import { type ChangeCause, changeNoticesOf, type LastAddress, type NoticeContext } from "./address-changes.ts";
@@ -310,7 +311,12 @@ export class StoredContainers {
     const isLeftOver = (other: EndpointRow) => startsClosed(row) && other.runtime?.kind === row.runtime?.kind;
     const running = this.#table.all().filter((other) => other.name === row.name && !isLeftOver(other));
     const spared = new Set([row, ...running].map(identityOf));
-    return [...this.#all].filter(([identity, { name }]) => name === row.name && !spared.has(identity));
+    // The sweep calls this for every container, so the map is not copied.
+    const replaced: (readonly [string, StoredContainer])[] = [];
+    this.#all.forEach((stored, identity) => {
+      if (stored.name === row.name && !spared.has(identity)) replaced.push([identity, stored]);
+    });
+    return replaced;
   }
 
   /** Compares the addresses of a container's `rows` on one network with its own or its predecessor's last address. */
@@ -421,10 +427,12 @@ export class StoredContainers {
   async reconcile(): Promise<void> {
     const rows = this.#table.all();
     // Store the running containers again, because the store may have been restored from an older backup.
-    for (const { hostInterface: port } of rows) {
-      const row = this.#table.get(port);
-      if (row?.description && this.#rowsWith(row).every(({ phase }) => phase === "open")) await this.keep(row);
-    }
+    await forEachSlice(rows, async (slice) => {
+      for (const { hostInterface: port } of slice) {
+        const row = this.#table.get(port);
+        if (row?.description && this.#rowsWith(row).every(({ phase }) => phase === "open")) await this.keep(row);
+      }
+    });
     for (const [port, since] of this.#refusedSince)
       if (this.#table.get(port)?.phase !== "plugged" && this.#deps.clock.now() - since >= quarantineMs)
         this.#refusedSince.delete(port);
