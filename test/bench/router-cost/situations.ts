@@ -1,5 +1,6 @@
 /** The situations of `--router-cost`, in the order of the report. */
 import { churn } from "./churn.ts";
+import { policy } from "./policy.ts";
 import type { Situation } from "./situation.ts";
 
-export const costSituations: readonly Situation[] = [churn];
+export const costSituations: readonly Situation[] = [churn, policy];
