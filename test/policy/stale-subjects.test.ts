@@ -1,6 +1,6 @@
 /** Stale subjects against the compiled rules: every connection that a random change forbids has a stale end. */
 import { expect, test } from "vitest";
-import type { PolicyObjects } from "../../api/policy-types.ts";
+import type { ClusterPeerObject, PolicyObjects } from "../../api/policy-types.ts";
 import type { Ip } from "../../base/ip.ts";
 import { seededRandom } from "../../base/random.ts";
 import type { EndpointRow } from "../../features/containers/endpoint-row.ts";
@@ -58,7 +58,7 @@ test.each([false, true])("a connection that a change forbids has a stale end; wi
       const after = await advance(before.objects, drawChange(random, before.objects));
       for (let count = 0; count < 60; count++) {
         const probe = drawProbe(random, count % 2 === 0 ? before.objects : after.objects);
-        const ends = [probe.from, probe.to].map((address) => readIp(address)?.text ?? "");
+        const ends = [probe.from, probe.to].flatMap((address) => readIp(address)?.text ?? []);
         // A pod that has just started or stopped on this host has no connections.
         if (ends.some((end) => before.here.has(end) !== after.here.has(end))) continue;
         if (lets(after.rules, probe) || !lets(before.rules, probe)) continue;
@@ -135,7 +135,7 @@ test.each([
 test("a subject becomes stale when an address of a permitted name expires, and not when it resolves another", async () => {
   const { stale, take } = launch();
   const cluster = new Objects("mesh", () => []);
-  const egress = [{ action: "Accept", to: [{ domainNames: ["example.com"] }] }] as const;
+  const egress = [{ action: "Accept", to: [{ domainNames: ["example.com"] } as ClusterPeerObject] }] as const;
   cluster.replace({
     namespaces: [{ name: "n", labels: {} }],
     pods: [{ namespace: "n", name: "db", uid: "db", labels: {}, addresses: [db], ports: [] }],
