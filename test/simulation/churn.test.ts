@@ -56,9 +56,12 @@ test(
       world.time.runUntil(endsAt);
     }
     world.run(30_000);
-    // Each record is one signature to make and to check, and one broadcast.
-    expect(records.length / jobs).toBe(5);
-    expect(Buffer.concat(records).length / jobs).toBeLessThanOrEqual(1_700);
+    // Each record is one signature to make and to check, and one broadcast. A job has two usage records and three
+    // pages, and a fourth page if the router learns of its stop before Docker deletes its interface.
+    expect(records.length / jobs).toBeGreaterThanOrEqual(5);
+    expect(records.length / jobs).toBeLessThanOrEqual(6);
+    // This depends on how many jobs happen to share a page with another container.
+    expect(Buffer.concat(records).length / jobs).toBeLessThanOrEqual(2_600);
     expect(disk.commits - commitsBefore).toBeLessThanOrEqual(3);
   }),
 );
