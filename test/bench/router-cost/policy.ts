@@ -5,6 +5,7 @@ import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { linkLocalAddress } from "../../../host/devices/bridge.ts";
 import { netnsOfName } from "../../../host/netns.ts";
+import { run } from "../../../host/run.ts";
 import { processesOf } from "../../../weave-cli/lab/host-process.ts";
 import { hostNamed, type LabHost, readLab } from "../../../weave-cli/lab/state.ts";
 import { makeContainer } from "../../../weave-cli/lab/virtual-host.ts";
@@ -86,7 +87,12 @@ async function play(lab: MeshLab, weave: string, signal: AbortSignal): Promise<R
     ...(await during("an unrelated policy", () => admit("nobody", firstPort))),
     ...(await during("a policy that still allows them", () => admit("db", firstPort + holders - 1))),
     ...(await during("a policy that ends them all", () => admit("db", firstPort - 1))),
+    "connections that the client still has afterwards": await countEstablished(client.netns),
   };
+}
+
+async function countEstablished(netns: string): Promise<number> {
+  return Number((await run("sh", ["-c", "ss -Htn state established | wc -l"], { netns })).stdout);
 }
 
 async function attach(lab: MeshLab, host: LabHost, number: number, app: string) {
