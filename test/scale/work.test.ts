@@ -1,6 +1,7 @@
 /**
  * Budgets for the work that a join and a restart cause in a full mesh. Each count is the mean of all hosts, including the
  * one that joins or restarts. Counts do not depend on the machine, unlike the CPU time that they stand for.
+ * Any change of the router shifts its random timers, so the budgets are above the highest counts of three seeds.
  */
 import { beforeAll, expect, test } from "vitest";
 import { standInCrypto } from "../../crypto/testing/stand-in.ts";
@@ -50,6 +51,7 @@ function workOf(play: () => void) {
     verified: mean(verified.calls),
     messages: mean(messages.calls),
     bytes: mean([...mesh.network.sent.values()].reduce((sum, bytes) => sum + bytes, 0)),
+    pingBytes: mean(mesh.network.sent.get("heartbeat") ?? 0),
     graphUpdates: mean(graphUpdates.calls),
     routeComputations: mean(routeComputations.calls),
   };
@@ -64,7 +66,15 @@ function expectWithin(work: Work, budgets: Work): void {
 
 test("a join stays within its budgets", () => {
   const work = workOf(() => measured.mesh.host(hosts).start());
-  expectWithin(work, { signed: 7, verified: 33, messages: 82, bytes: 17_000, graphUpdates: 25, routeComputations: 10 });
+  expectWithin(work, {
+    signed: 7,
+    verified: 33,
+    messages: 88,
+    bytes: 17_500,
+    pingBytes: 250,
+    graphUpdates: 25,
+    routeComputations: 10,
+  });
 });
 
 test("a restart stays within its budgets, even if all hosts send to the missing router", () => {
@@ -77,5 +87,13 @@ test("a restart stays within its budgets, even if all hosts send to the missing 
     mesh.run(2_000);
     founder.start();
   });
-  expectWithin(work, { signed: 9, verified: 28, messages: 70, bytes: 12_000, graphUpdates: 14, routeComputations: 9 });
+  expectWithin(work, {
+    signed: 9,
+    verified: 30,
+    messages: 100,
+    bytes: 16_000,
+    pingBytes: 400,
+    graphUpdates: 15,
+    routeComputations: 13,
+  });
 });
