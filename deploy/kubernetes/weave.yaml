@@ -380,6 +380,31 @@ metadata:
   name: weave-controller
   namespace: weave
 ---
+# Source: weave/templates/external-ips.yaml
+# kube-proxy sends all traffic for a Service's externalIPs to that Service. So whoever may set them can answer in place of any pod, container
+# or router (CVE-2020-8554). This policy reserves them for those who have that power anyway, because they may set a load balancer's address.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: weave-external-ips
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - apiGroups: [""]
+        apiVersions: [v1]
+        operations: [CREATE, UPDATE]
+        resources: [services]
+  matchConditions:
+    - name: adds-an-address
+      expression: >-
+        object.spec.?externalIPs.orValue([]).exists(ip, oldObject == null || !(ip in oldObject.spec.?externalIPs.orValue([])))
+  validations:
+    - message: externalIPs can capture the traffic of any pod or host, so adding one needs the permission to patch services/status
+      reason: Forbidden
+      expression: >-
+        authorizer.group('').resource('services').subresource('status').namespace(request.namespace).check('patch').allowed()
+---
 # Source: weave/templates/own-node.yaml
 # RBAC can only allow an agent to patch the status of all Nodes, which includes their labels and addresses. This policy limits it to
 # weave's annotations and condition on the Node to which its token is bound. The controller may write the same on all Nodes, and with the
@@ -439,6 +464,15 @@ spec:
         && variables.taints[1].all(t, t in variables.taints[0])
         && variables.taints[0].all(t, t in variables.taints[1] || t.key == 'node.cloudprovider.kubernetes.io/uninitialized')
 ---
+# Source: weave/templates/external-ips.yaml
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: weave-external-ips
+spec:
+  policyName: weave-external-ips
+  validationActions: [Deny]
+---
 # Source: weave/templates/own-node.yaml
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -447,4 +481,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum 1b592d6edf7cd30bbf6329c3705f79b8dbe397e3461dc6cdcbd6298d2df2fffc
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum dc45bbcdd3d38ab918cd974a37b1c0d3907430c528d02fbde14279c890efbe3e

@@ -94,6 +94,17 @@ test("an agent's token changes only weave's part of its own Node", { timeout: 18
     expect(await patch(path, key)).toContain("cannot patch");
 });
 
+test("a namespace's users cannot capture other pods' traffic with externalIPs", { timeout: 180_000 }, async () => {
+  await kubectl("create", "rolebinding", "tenant", "--clusterrole=edit", "--user=tenant");
+  await kubectl("--as=tenant", "create", "service", "clusterip", "capture", "--tcp=80");
+  const setTo = (externalIPs: readonly string[], ...flags: string[]) =>
+    kubectl(...flags, "patch", "service/capture", `--patch=${JSON.stringify({ spec: { externalIPs } })}`);
+  await setTo(["192.0.2.1", "192.0.2.2"]);
+  await setTo(["192.0.2.1"], "--as=tenant");
+  await expect(setTo(["10.32.0.2"], "--as=tenant")).rejects.toThrow("externalIPs can capture");
+  await kubectl("delete", "service/capture", "rolebinding/tenant");
+});
+
 test("the agent's client gets on with this API server", { timeout: 180_000 }, async () => {
   await restartApiServer();
   const proxy = startKubectl("proxy", `--port=${proxyPort}`);
