@@ -46,6 +46,12 @@ export class IpSet {
     });
   }
 
+  /** Whether the set has any address of the range. */
+  overlaps({ family, first, last }: IpRange): boolean {
+    const found = this.ranges[this.#firstReaching(family, first)];
+    return found?.family === family && found.first <= last;
+  }
+
   /** Returns the addresses of this set that are in none of `excluded`. */
   without(...excluded: readonly Addresses[]): IpSet {
     const holes = IpSet.of(excluded);

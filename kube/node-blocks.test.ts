@@ -3,12 +3,13 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { PeerObject, PolicyObject } from "../api/policy-types.ts";
 import { ClusterState } from "./cluster-state.ts";
-import { withNodes } from "./node-blocks.ts";
-import { meshAddresses, Nodes } from "./nodes.ts";
+import { NodeBlocks } from "./node-blocks.ts";
+import { meshAddresses, type NodeAddresses, Nodes } from "./nodes.ts";
 import { keepPolicy } from "./policy-objects.ts";
 
 const metadata = { namespace: "shop", name: "db" };
 const letting = (from: readonly PeerObject[]): PolicyObject => ({ metadata, spec: { ingress: [{ from }] } });
+const withNodes = (policy: PolicyObject, nodes: readonly NodeAddresses[]) => new NodeBlocks(nodes).extend(policy);
 const peersOf = ({ spec }: PolicyObject) => spec.ingress?.[0]?.from ?? [];
 const block = (cidr: string, ...except: string[]): PeerObject => ({
   ipBlock: { cidr, ...(except.length > 0 && { except }) },

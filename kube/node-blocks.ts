@@ -6,66 +6,91 @@
  */
 
 import { anonymousClient, type PeerObject, type PolicyObject } from "../api/policy-types.ts";
-import { parseIpOrPrefix, parsePrefix, prefixContains } from "../base/ip.ts";
+import { type IpRange, parseIpOrPrefix, parsePrefix, rangeOf } from "../base/ip.ts";
+import { IpSet } from "../base/ip-set.ts";
 import { pushAll } from "../base/lists.ts";
 import type { NodeAddresses } from "./nodes.ts";
 
-function hasBlock({ spec: { ingress = [], egress = [] } }: PolicyObject): boolean {
-  const peers = [...ingress.flatMap(({ from = [] }) => from), ...egress.flatMap(({ to = [] }) => to)];
-  return peers.some(({ ipBlock }) => ipBlock !== undefined);
+/** A node's addresses, parsed once, because policies may have tens of thousands of blocks. */
+interface ParsedNode {
+  readonly underlay: readonly IpRange[];
+  readonly mesh: readonly (IpRange & { readonly cidr: string })[];
 }
 
-/** The policy with the nodes' addresses on the mesh in each `ipBlock` that matches a node. */
-export function withNodes({ metadata, spec }: PolicyObject, nodes: readonly NodeAddresses[]): PolicyObject {
-  if (!hasBlock({ metadata, spec })) return { metadata, spec };
-  const clients = nodes.flatMap(({ serviceClient }) =>
-    serviceClient ? { underlay: [anonymousClient], mesh: [serviceClient] } : [],
-  );
-  const extend = (peers: readonly PeerObject[]) => peers.flatMap((peer) => peersFor(peer, [...nodes, ...clients]));
-  const { ingress, egress } = spec;
-  return {
-    metadata,
-    spec: {
-      ...spec,
-      ...(ingress && { ingress: ingress.map((rule) => (rule.from ? { ...rule, from: extend(rule.from) } : rule)) }),
-      ...(egress && { egress: egress.map((rule) => (rule.to ? { ...rule, to: extend(rule.to) } : rule)) }),
-    },
-  };
-}
+export class NodeBlocks {
+  readonly #nodes: readonly ParsedNode[];
+  readonly #addresses: IpSet;
 
-/**
- * Returns the policy peers that replace `peer`, with the mesh addresses of the nodes that its `ipBlock` matches. An
- * invalid block matches no node and is passed on, so that the router can refuse it with the reason.
- */
-function peersFor(peer: PeerObject, nodes: readonly NodeAddresses[]): readonly PeerObject[] {
-  const { ipBlock } = peer;
-  if (ipBlock === undefined) return [peer];
-  const { cidr, except = [] } = ipBlock;
-  const isNamed = (address: string) => blockHas(cidr, address);
-  const isExcepted = (address: string) => except.some((block) => blockHas(block, address));
-  const added: string[] = [];
-  const removed: string[] = [];
-  for (const { underlay, mesh } of nodes) {
-    if ([...underlay, ...mesh].some(isExcepted))
-      pushAll(
-        removed,
-        mesh.filter((address) => isNamed(address) && !isExcepted(address)),
-      );
-    else if (underlay.some(isNamed))
-      pushAll(
-        added,
-        mesh.filter((address) => !isNamed(address)),
-      );
+  constructor(nodes: readonly NodeAddresses[]) {
+    const clients = nodes.flatMap(({ serviceClient }) =>
+      serviceClient ? { underlay: [anonymousClient], mesh: [serviceClient] } : [],
+    );
+    const parse = (addresses: readonly string[]) =>
+      addresses.flatMap((text) => parseIpOrPrefix(text) ?? []).map((cidr) => ({ cidr, ...rangeOf(cidr) }));
+    this.#nodes = [...nodes, ...clients].map(({ underlay, mesh }) => ({
+      underlay: parse(underlay),
+      mesh: parse(mesh),
+    }));
+    this.#addresses = IpSet.of(this.#nodes.flatMap(({ underlay, mesh }) => [...underlay, ...mesh]));
   }
-  const same = removed.length === 0 ? peer : { ipBlock: { cidr, except: [...except, ...removed.map(blockOf)] } };
-  return [same, ...added.map((address) => ({ ipBlock: { cidr: blockOf(address) } }))];
+
+  /** The number of times that `extend` would compare one of the policy's blocks with a node. */
+  comparisonsFor({ spec: { ingress = [], egress = [] } }: PolicyObject): number {
+    const peers = [...ingress.flatMap(({ from = [] }) => from), ...egress.flatMap(({ to = [] }) => to)];
+    return this.#nodes.length * peers.filter((peer) => this.#blockWithNodes(peer) !== undefined).length;
+  }
+
+  /** Returns the policy with the nodes' addresses on the mesh in each `ipBlock` that matches a node. */
+  extend({ metadata, spec }: PolicyObject): PolicyObject {
+    const extend = (peers: readonly PeerObject[]) => peers.flatMap((peer) => this.#peersFor(peer));
+    const { ingress, egress } = spec;
+    return {
+      metadata,
+      spec: {
+        ...spec,
+        ...(ingress && { ingress: ingress.map((rule) => (rule.from ? { ...rule, from: extend(rule.from) } : rule)) }),
+        ...(egress && { egress: egress.map((rule) => (rule.to ? { ...rule, to: extend(rule.to) } : rule)) }),
+      },
+    };
+  }
+
+  /** Returns a peer's `cidr` if it is valid and contains an address of a node. */
+  #blockWithNodes({ ipBlock }: PeerObject): IpSet | undefined {
+    const block = setOf(ipBlock === undefined ? [] : [ipBlock.cidr]);
+    return block.ranges.some((range) => this.#addresses.overlaps(range)) ? block : undefined;
+  }
+
+  /**
+   * Returns the policy peers that replace `peer`, with the mesh addresses of the nodes that its `ipBlock` matches. An
+   * invalid block matches no node and is passed on, so that the router can refuse it with the reason.
+   */
+  #peersFor(peer: PeerObject): readonly PeerObject[] {
+    const block = this.#blockWithNodes(peer);
+    if (peer.ipBlock === undefined || block === undefined) return [peer];
+    const { cidr, except = [] } = peer.ipBlock;
+    const excepted = setOf(except);
+    const isNamed = (address: IpRange) => block.covers(address);
+    const isExcepted = (address: IpRange) => excepted.covers(address);
+    const added: string[] = [];
+    const removed: string[] = [];
+    for (const { underlay, mesh } of this.#nodes) {
+      const those = (isMeant: (address: IpRange) => boolean) => mesh.filter(isMeant).map((address) => address.cidr);
+      if (underlay.some(isExcepted) || mesh.some(isExcepted))
+        pushAll(
+          removed,
+          those((address) => isNamed(address) && !isExcepted(address)),
+        );
+      else if (underlay.some(isNamed))
+        pushAll(
+          added,
+          those((address) => !isNamed(address)),
+        );
+    }
+    const same = removed.length === 0 ? peer : { ipBlock: { cidr, except: [...except, ...removed] } };
+    return [same, ...added.map((address) => ({ ipBlock: { cidr: address } }))];
+  }
 }
 
-function blockHas(block: string, address: string): boolean {
-  const prefix = parsePrefix(block);
-  return prefix !== undefined && prefixContains(prefix, address);
-}
-
-function blockOf(address: string): string {
-  return parseIpOrPrefix(address) ?? address;
+function setOf(blocks: readonly string[]): IpSet {
+  return IpSet.of(blocks.flatMap((text) => parsePrefix(text) ?? []));
 }

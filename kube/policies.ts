@@ -48,10 +48,11 @@ export class Policies implements Activity {
   constructor(parts: Pick<Parts, "server" | "router" | "nodes" | "say">, pacing: Pacing) {
     this.#parts = parts;
     this.#pacing = pacing;
-    this.#cluster = new ClusterState(parts.nodes, () => {
+    const noted = () => {
       this.#serverProblem = "";
       this.#changed.fire();
-    });
+    };
+    this.#cluster = new ClusterState(parts.nodes, noted, (excess) => parts.say("warn", "namespace-over-quota", excess));
   }
 
   /** Runs until `signal` aborts. */

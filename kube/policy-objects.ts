@@ -37,8 +37,17 @@ export function keepPod({ metadata, spec, status = {} }: Pod): Named<PodObject &
   return { name: `${namespace}/${name}`, object: isPod ? object : undefined };
 }
 
-export function keepPolicy({ metadata: { namespace, name }, spec = {} }: NetworkPolicy): Named<PolicyObject> {
-  return { name: `${namespace}/${name}`, object: { metadata: { namespace, name }, spec } };
+export interface KeptPolicy extends Pick<PolicyObject, "metadata"> {
+  /** The spec as JSON. As text, a policy beyond its namespace's quota takes much less memory. */
+  readonly text: string;
+  /** The directions in which the policy isolates pods. */
+  readonly types: readonly ("Ingress" | "Egress")[];
+}
+
+export function keepPolicy({ metadata: { namespace, name }, spec = {} }: NetworkPolicy): Named<KeptPolicy> {
+  // The API server always fills in `policyTypes`.
+  const types = spec.policyTypes ?? ["Ingress", "Egress"];
+  return { name: `${namespace}/${name}`, object: { metadata: { namespace, name }, text: JSON.stringify(spec), types } };
 }
 
 export function keepClusterPolicy({ metadata: { name }, spec }: ClusterNetworkPolicy): Named<ClusterPolicyObject> {

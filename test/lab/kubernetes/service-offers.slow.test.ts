@@ -10,7 +10,7 @@ import type { PeerObject } from "../../../api/policy-types.ts";
 import { ipOf } from "../../../base/ip.ts";
 import { run } from "../../../host/run.ts";
 import type { ScratchNamespace } from "../../../host/testing/scratch-namespace.ts";
-import { withNodes } from "../../../kube/node-blocks.ts";
+import { NodeBlocks } from "../../../kube/node-blocks.ts";
 import { labKill, labStart } from "../../../weave-cli/lab/power.ts";
 import { type Box, containerLab, type Member, networkPolicy, selecting, soon } from "../support/container-lab.ts";
 import { iptablesRules, nftablesRules, podPort } from "../support/runtimes/kube-proxy-rules.ts";
@@ -56,7 +56,11 @@ async function admit(from: readonly PeerObject[] | undefined, nodes: readonly st
   });
   const policy = { metadata: { namespace: "shop", name: "api" }, spec: { podSelector: {}, ingress: [{ from }] } };
   const known = [...clients.values()].map((serviceClient) => ({ underlay: [], mesh: [], serviceClient }));
-  const request = { namespaces: [], pods: objects, policies: from ? [withNodes(policy as never, known)] : [] };
+  const request = {
+    namespaces: [],
+    pods: objects,
+    policies: from ? [new NodeBlocks(known).extend(policy as never)] : [],
+  };
   for (const node of nodes) await lab.client(node).call("PUT /v1/policy/kubernetes", request);
 }
 
