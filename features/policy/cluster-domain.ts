@@ -8,6 +8,7 @@ import type { PolicyRefusalsView } from "../../api/policy.ts";
 import type { PolicyChanges } from "../../api/policy-types.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { Revision } from "../../base/input.ts";
+import { abridged } from "../../base/lists.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { TableSpec } from "../../host/kernel/state.ts";
 import type { DirectoryChange } from "../containers/directory.ts";
@@ -172,7 +173,22 @@ export class ClusterDomain implements PolicyDomain {
   }
 
   warnings(): readonly string[] {
-    return this.hasLostObjects ? [objectsUnknown] : [...this.#labelWarnings, ...this.#ineffectiveLabelWarnings()];
+    return this.hasLostObjects
+      ? [objectsUnknown]
+      : [...this.#labelWarnings, ...this.#ineffectiveLabelWarnings(), ...this.#unidentifiedWarnings()];
+  }
+
+  #unidentifiedWarnings(): readonly string[] {
+    const { unidentified, policies } = this.objects;
+    if (unidentified.length === 0 || policies.size === 0) return [];
+    const rows = this.#rows().filter((row) => isAmong(row, new Set(unidentified)));
+    const names = abridged(
+      rows.map((row) => row.name ?? row.containerId),
+      3,
+    );
+    return [
+      `all connections of ${names} are denied, because their policies are unknown. Kubernetes has deleted these pods, but they still run`,
+    ];
   }
 
   /**

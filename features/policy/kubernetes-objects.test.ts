@@ -7,6 +7,7 @@ import { afterAll, beforeEach, expect, test } from "vitest";
 import type { PolicyObject, PolicyObjects } from "../../api/policy-types.ts";
 import { SqliteStore } from "../../base/store.ts";
 import { recordTag } from "../../host/containers/attachment.ts";
+import { Compiler } from "./compiler/compile.ts";
 import { KubernetesObjects } from "./kubernetes-objects.ts";
 import { Objects } from "./objects/objects.ts";
 
@@ -99,4 +100,31 @@ test("with ClusterNetworkPolicies a pod is known only when its namespace is", ()
     return objects.has(recordTag("u-a"));
   });
   expect(known).toEqual([false, true]);
+});
+
+test("a pod that was deleted but still runs does not escape its policies when the router restarts", () => {
+  const found = afterRestart((router) => {
+    const policies = [policy("jail", { policyTypes: ["Egress"] })];
+    router.replace({ objects: { ...none, pods: [pod("a")], policies }, refused: [] });
+    router.change({ set: none, removed: { ...removed, pods: ["shop/a"] } }, []);
+  });
+  const [objects, compiler] = [new Objects("kubernetes", () => []), new Compiler()];
+  objects.replace(found ?? none);
+  objects.place(new Map([[recordTag("u-a"), ["10.32.0.1"]]]));
+  expect(compiler.compile(objects)).toMatchObject({
+    restricted: new Set(["10.32.0.1"]),
+    closed: new Set(["10.32.0.1"]),
+  });
+  objects.place(new Map());
+  expect(compiler.compile(objects).rules.size).toBe(0);
+});
+
+test("a policy with countless invalid parts causes only a few warnings", () => {
+  const from = Array.from({ length: 1_000 }, () => ({ ipBlock: { cidr: "010.0.0.0/8" } }));
+  const refused = new Objects("kubernetes", () => []).replace({
+    ...none,
+    policies: [policy("p", { ingress: [{ from }] })],
+  });
+  expect(refused).toHaveLength(11);
+  expect(refused.at(-1)?.reason).toBe("990 more of its parts are invalid");
 });

@@ -8,6 +8,7 @@ import { IpSet } from "../../../base/ip-set.ts";
 import { compare } from "../../../base/lists.ts";
 import { contains, type NumberedIp } from "../objects/ip.ts";
 import type { BlockPeer, Rule } from "../objects/policy.ts";
+import { stepsOf, type Work } from "./work.ts";
 
 export interface Interval extends IpRange {
   /** The rules that match the whole interval, at least one. */
@@ -25,7 +26,11 @@ interface Edge {
  * Splits the IP blocks of one family into sorted, disjoint intervals, each with the rules that match it.
  * @param naming for each `ipBlock` peer, the rules that contain it
  */
-export function intervalsOf(naming: ReadonlyMap<BlockPeer, readonly Rule[]>, family: IpFamily): readonly Interval[] {
+export function intervalsOf(
+  naming: ReadonlyMap<BlockPeer, readonly Rule[]>,
+  family: IpFamily,
+  work?: Work,
+): readonly Interval[] {
   const edges = [...naming]
     .filter(([{ block }]) => block.family === family)
     .flatMap(([peer, rules]) => partsOf(peer).flatMap((part) => rules.flatMap((rule) => edgesOf(part, rule))))
@@ -47,6 +52,7 @@ export function intervalsOf(naming: ReadonlyMap<BlockPeer, readonly Rule[]>, fam
     if ([...before].every(([rule, wasWithin]) => within.has(rule) === wasWithin)) continue;
     if (rules.length > 0) intervals.push({ family, first, last: at - 1n, rules });
     first = at;
+    work?.spend(stepsOf.element + stepsOf.listedRule * within.size);
     rules = [...within.keys()];
   }
   return intervals;

@@ -18,6 +18,7 @@ import { portRules } from "./ports.ts";
 import type { RuleGroup, Table } from "./rule-set.ts";
 import type { SubjectGroup, SubjectGroups } from "./subject-groups.ts";
 import { decidingWithoutPort } from "./tiers.ts";
+import { stepsOf, type Work } from "./work.ts";
 
 export interface PeerIdentity {
   /**
@@ -102,8 +103,10 @@ export class Classes {
   readonly #known = new Map<string, PeerClass>();
   readonly #ofPorts = new Map<string, PortVerdict>();
   readonly #members = new Map<PortVerdict, Map<SubjectGroup, Member>>();
+  readonly #work: Work;
 
-  constructor(direction: Direction, subjectGroups: SubjectGroups, before?: Classes) {
+  constructor(direction: Direction, subjectGroups: SubjectGroups, work: Work, before?: Classes) {
+    this.#work = work;
     this.#direction = direction;
     this.#subjectGroups = new Set(subjectGroups.values());
     const past = before === undefined ? new Set<SubjectGroup>() : before.#subjectGroups;
@@ -121,6 +124,7 @@ export class Classes {
     const broader = peer === anyone ? undefined : this.of(peer.broader ?? anyone);
     const before = this.#before.get(key);
     const come = (before === undefined ? [...this.#subjectGroups] : this.#come).flatMap((group) => {
+      this.#work.spend(group.rules.length);
       const matching = group.rules.filter((rule) => rule.peers === undefined || isNamedBy(rule));
       const possible = withDomainNames(matching, group);
       if (possible.length === 0) return [];
@@ -133,7 +137,10 @@ export class Classes {
       return before.broader === broader ? before : { ...before, broader };
     const members = new Map(before?.members);
     for (const group of gone) members.delete(group);
-    for (const [group, member] of come) members.set(group, member);
+    for (const [group, member] of come) {
+      this.#work.spend(stepsOf.element * group.addresses.length);
+      members.set(group, member);
+    }
     const ports = new Set(Array.from(members.values(), (member) => member.ports));
     const otherwise = broader?.verdict ?? unmatched[this.#direction];
     return { ...this.#leadingTo(members, key, spoken, otherwise), broader, members, ports };
@@ -170,6 +177,7 @@ export class Classes {
   }
 
   #ports(rules: Candidates, named: readonly NamedPort[]): PortVerdict {
+    this.#work.spend(stepsOf.listedRule * (rules.possible.length + named.length));
     const key = JSON.stringify([rules.matching.map(({ id }) => id), named, rules.possible.map(({ id }) => id)]);
     return getOrCreate(this.#ofPorts, key, () => this.#makePorts(rules, named));
   }
@@ -196,7 +204,7 @@ export class Classes {
           chainOf(rule),
         ),
       );
-    const rules = [...byName, ...portRules(matching, named, chainOf)];
+    const rules = [...byName, ...portRules(matching, named, chainOf, this.#work)];
     const otherwise = chainOf(decidingWithoutPort(matching));
     if (rules.length === 0) return { verdict: otherwise, ruleGroups: [...counting] };
     const chain = [...rules, [goto(otherwise)]];

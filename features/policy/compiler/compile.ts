@@ -1,6 +1,6 @@
 /**
  * Compiles a cluster's policies to the nftables rules of this host. The same cluster gives the same rules with the same
- * names, regardless of earlier compilations.
+ * names, regardless of earlier compilations, unless a namespace is near its limit (`costly-namespaces.ts`).
  *
  * A new connection costs the same number of look-ups with one policy as with a thousand. The rules check whether one
  * end is a subject (a pod of this host that a policy selects), and find the peer's class in a hash for pods or a tree
@@ -13,12 +13,14 @@ import type { Cluster } from "../objects/cluster.ts";
 import { version } from "../objects/ip.ts";
 import type { Pod } from "../objects/pod.ts";
 import { type Direction, directions } from "../objects/policy.ts";
+import { CostlyNamespaces } from "./costly-namespaces.ts";
 import { DirectionRules } from "./direction-rules.ts";
 import { resolvedSets } from "./domain-names.ts";
 import { frameOf, fromHost, fromHostRules, toHost, toHostRules, toNodeOf } from "./frame.ts";
 import type { RuleGroup, RuleSet, Table } from "./rule-set.ts";
-import { areSame, type Subject, type Subjects, subjectsOf, withContested } from "./subjects.ts";
+import { areSame, type Subject, type Subjects, subjectsOf, withContested, withUnidentified } from "./subjects.ts";
 import { byDefault } from "./tiers.ts";
+import { namespaceStepsMax, TooMuchWork, Work } from "./work.ts";
 
 export interface Compiled {
   readonly rules: RuleSet;
@@ -38,14 +40,42 @@ interface Isolated extends Omit<Compiled, "rules"> {
   readonly hostRules: RuleGroup | undefined;
 }
 
+/** The work after which the namespaces are measured. Ordinary changes take so few steps that this is rare. */
+const unmeasuredStepsMax = namespaceStepsMax / 4;
+
+const none: readonly string[] = [];
+
 export class Compiler {
   readonly #frames = { kubernetes: frameOf(false), mesh: frameOf(true) };
   readonly #directions = new Map<Direction, DirectionRules>();
-  #from: Pick<Cluster, "here" | "policies" | "namespaces" | "egressAddresses"> | undefined;
+  #from: Pick<Cluster, "here" | "policies" | "namespaces" | "egressAddresses" | "unidentified"> | undefined;
   #known = new WeakMap<Pod, Subjects>();
   #isolated = isolatedOf({ egress: [], ingress: [] }, { judgesHost: false, egressAddresses: [] });
+  readonly #costly = new CostlyNamespaces();
+  /** The work since the namespaces were last measured. */
+  readonly #work = new Work(Number.POSITIVE_INFINITY);
 
   compile(cluster: Cluster): Compiled {
+    // Only admins write the mesh's policies.
+    if (cluster.judgesHost) return this.#compile(cluster);
+    // The work adds up over compilations, because a namespace can also grow in small steps.
+    if (this.#work.steps <= unmeasuredStepsMax)
+      try {
+        this.#work.stepsMax = this.#work.steps + unmeasuredStepsMax;
+        return this.#compile(cluster);
+      } catch (error) {
+        if (!(error instanceof TooMuchWork)) throw error;
+        this.#directions.clear();
+      }
+    this.#costly.measureAll(subjectsOf(cluster), cluster);
+    this.#from = undefined;
+    this.#work.stepsMax = Number.POSITIVE_INFINITY;
+    const compiled = this.#compile(cluster);
+    this.#work.steps = 0;
+    return compiled;
+  }
+
+  #compile(cluster: Cluster): Compiled {
     const { subjects, ruleGroup, hostRules, closed, restricted, cut } = this.#isolatedIn(cluster);
     const rules = new Map<string, RuleGroup>();
     // Without isolated pods there are no rules, so packets cost nothing.
@@ -60,16 +90,20 @@ export class Compiler {
     return { rules, subjects, closed, restricted, cut };
   }
 
-  #isolatedIn({ here, policies, namespaces, judgesHost, egressAddresses }: Cluster): Isolated {
+  #isolatedIn(cluster: Cluster): Isolated {
+    const { here, policies, namespaces, judgesHost, egressAddresses, unidentified = none } = cluster;
     const from = this.#from;
     if (policies !== from?.policies || namespaces !== from.namespaces) this.#known = new WeakMap();
-    else if (here === from.here && egressAddresses === from.egressAddresses) return this.#isolated;
+    else if (here === from.here && egressAddresses === from.egressAddresses && unidentified === from.unidentified)
+      return this.#isolated;
     const selected = subjectsOf({ here, policies, namespaces }, this.#known);
-    const subjects = judgesHost ? withContested(selected) : selected;
+    const subjects = judgesHost
+      ? withContested(selected)
+      : withUnidentified(this.#costly.cut(selected, cluster), cluster);
     const isAsBefore = (direction: Direction) => areSame(subjects[direction], this.#isolated.subjects[direction]);
     if (egressAddresses !== from?.egressAddresses || !directions.every(isAsBefore))
       this.#isolated = isolatedOf(subjects, { judgesHost, egressAddresses });
-    this.#from = { here, policies, namespaces, egressAddresses };
+    this.#from = { here, policies, namespaces, egressAddresses, unidentified };
     return this.#isolated;
   }
 
@@ -81,7 +115,7 @@ export class Compiler {
     const subjects = allSubjects[direction];
     const before = this.#directions.get(direction);
     if (before?.isFor(subjects, namespaces) === true) return before;
-    const rules = new DirectionRules(direction, subjects, namespaces, before);
+    const rules = new DirectionRules(direction, subjects, namespaces, this.#work, before);
     this.#directions.set(direction, rules);
     return rules;
   }

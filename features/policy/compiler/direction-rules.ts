@@ -23,6 +23,7 @@ import { type PeerIndex, representativesOf } from "./peers.ts";
 import type { Chain, RuleGroup, Table } from "./rule-set.ts";
 import { type SubjectGroups, subjectGroupsOf } from "./subject-groups.ts";
 import { areSame, type Subject } from "./subjects.ts";
+import { stepsOf, type Work } from "./work.ts";
 
 /** The interval of IP blocks that contains an address, or undefined if no IP block contains the address. */
 type Place = Interval | undefined;
@@ -94,6 +95,7 @@ export class DirectionRules {
     direction: Direction,
     subjects: readonly Subject[],
     namespaces: Cluster["namespaces"],
+    work: Work,
     before?: DirectionRules,
   ) {
     this.#direction = direction;
@@ -103,21 +105,22 @@ export class DirectionRules {
     const groupsBefore = before === undefined ? undefined : before.#subjectGroups;
     const identitiesBefore = before === undefined ? undefined : before.#identities;
     const classesBefore = before === undefined ? undefined : before.#classes;
-    this.#subjectGroups = subjectGroupsOf(direction, subjects, groupsBefore);
+    this.#subjectGroups = subjectGroupsOf(direction, subjects, work, groupsBefore);
     const rules = [...this.#subjectGroups.values()].flatMap((group) => group.rules);
-    this.#identities = new PeerIdentities(direction, rules, namespaces, identitiesBefore);
-    this.#classes = new Classes(direction, this.#subjectGroups, classesBefore);
+    this.#identities = new PeerIdentities(direction, rules, namespaces, work, identitiesBefore);
+    this.#classes = new Classes(direction, this.#subjectGroups, work, classesBefore);
     this.#anyone = this.#classes.of(anyone);
     const { blocks } = this.#identities;
     this.#areIntervalsAsBefore = before !== undefined && areSameBlocks(before.#identities.blocks, blocks);
     this.#intervals =
       before !== undefined && this.#areIntervalsAsBefore
         ? before.#intervals
-        : { IPv4: intervalsOf(blocks, "IPv4"), IPv6: intervalsOf(blocks, "IPv6") };
+        : { IPv4: intervalsOf(blocks, "IPv4", work), IPv6: intervalsOf(blocks, "IPv6", work) };
     for (const family of ipFamilies)
       for (const [interval, { first }] of representativesOf(
         this.#intervals[family].map((span) => [span, span.rules]),
       )) {
+        if (first === interval.first) work.spend(stepsOf.blockClass);
         const those = new Set(interval.rules);
         const isNamedBy = (rule: Rule) => those.has(rule);
         const peer = { key: `${family} ${first}`, isNamedBy, ports: [], families: [family] };
@@ -207,6 +210,7 @@ export class DirectionRules {
 
   /** Whether a pod group's classification under the previous rules is still correct under the new rules. */
   #isStillSo({ group, peer, by }: Judged): boolean {
+    if (ipFamilies.every((family) => group.span(family) === null)) return true;
     if (!this.#identities.isAsBefore(group.any)) return false;
     const isStill = (family: IpFamily) => {
       const { places, verdict, part } = by[family];
@@ -220,7 +224,9 @@ export class DirectionRules {
   }
 
   #judge(group: PodGroup, shared: PodGroups["shared"]): Judged {
-    const peer = this.#identities.of(group.any);
+    // Pods without an address are no peers, and the capacity of the nodes does not bound their number.
+    const hasAddress = ipFamilies.some((family) => group.span(family) !== null);
+    const peer = hasAddress ? this.#identities.of(group.any) : undefined;
     const judgeIn = (family: IpFamily) => (peer === undefined ? unjudged : this.#judgeIn(family, peer, group, shared));
     return { group, shared, peer, by: { IPv4: judgeIn("IPv4"), IPv6: judgeIn("IPv6") } };
   }

@@ -11,6 +11,7 @@ import type { Pod } from "../objects/pod.ts";
 import type { Direction, Rule } from "../objects/policy.ts";
 import type { PeerIdentity } from "./classes.ts";
 import { PeerIndex, type PodPeers } from "./peers.ts";
+import { stepsOf, type Work } from "./work.ts";
 
 /**
  * The identity of a known pod that no selector matches. It is needed when some rule applies only to unknown addresses.
@@ -22,6 +23,7 @@ export class PeerIdentities {
   readonly #direction: Direction;
   readonly #namespaces: Cluster["namespaces"];
   readonly #index: PeerIndex;
+  readonly #work: Work;
   readonly #unmatched: PeerIdentity | undefined;
   /** Caches identities, keyed by the indices of the selectors that match a pod and by the pod's named ports. */
   readonly #named = new Map<string, PeerIdentity>();
@@ -32,11 +34,13 @@ export class PeerIdentities {
     direction: Direction,
     rules: readonly Rule[],
     namespaces: Cluster["namespaces"],
+    work: Work,
     before: PeerIdentities | undefined,
   ) {
     this.#direction = direction;
     this.#namespaces = namespaces;
-    this.#index = new PeerIndex(rules);
+    this.#index = new PeerIndex(rules, work);
+    this.#work = work;
     this.blocks = this.#index.blocks;
     this.#unmatched = rules.some((rule) => rule.isForStrangers) ? otherPod : undefined;
     const isLike =
@@ -60,9 +64,15 @@ export class PeerIdentities {
     const portsKey = ports.map(({ name, protocol, port }) => `${name} ${protocol} ${port}`).join();
     const id = `${peers.map(({ text }) => this.#index.numberOf(text)).join()} ${portsKey}`;
     const named = (by: readonly string[], broader?: PeerIdentity): PeerIdentity => {
-      return { key: `${this.#index.keyOf(by)} ${portsKey}`, isNamedBy: namingAnyOf(new Set(by)), broader, ports };
+      return {
+        key: `${this.#index.keyOf(by)} ${portsKey}`,
+        isNamedBy: namingAnyOf(new Set(by), this.#work),
+        broader,
+        ports,
+      };
     };
     return getOrCreate(this.#named, id, () => {
+      this.#work.spend(stepsOf.podClass);
       const knownBy = this.#index.knownBy(peers);
       return named(knownBy, knownBy.length > 1 ? named(knownBy.slice(0, 1)) : undefined);
     });
@@ -73,6 +83,9 @@ export class PeerIdentities {
  * Returns a test for whether a rule matches any of these peers. The test outlives the `PeerIdentities` object that made
  * it. It is created outside the class so that its closure does not keep that object's rules in memory.
  */
-function namingAnyOf(peers: ReadonlySet<string>): PeerIdentity["isNamedBy"] {
-  return (rule) => rule.peers?.some(({ text }) => peers.has(text)) ?? true;
+function namingAnyOf(peers: ReadonlySet<string>, work: Work): PeerIdentity["isNamedBy"] {
+  return (rule) => {
+    work.spend(rule.peers?.length ?? 0);
+    return rule.peers?.some(({ text }) => peers.has(text)) ?? true;
+  };
 }

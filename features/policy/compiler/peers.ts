@@ -10,6 +10,7 @@ import type { Pod } from "../objects/pod.ts";
 import { type BlockPeer, type PodPeer, type Rule, selectsPod } from "../objects/policy.ts";
 import { selects } from "../objects/selector.ts";
 import { nameOf } from "./names.ts";
+import { stepsOf, type Work } from "./work.ts";
 
 type Namespaces = ReadonlyMap<string, Labels>;
 
@@ -30,8 +31,10 @@ export class PeerIndex {
   readonly #representatives: ReadonlyMap<string, string>;
   /** A short hash for each representative peer, for use in keys, because a selector's text may be of any length. */
   readonly #names: ReadonlyMap<string, string>;
+  readonly #work: Work;
 
-  constructor(allRules: readonly Rule[]) {
+  constructor(allRules: readonly Rule[], work: Work) {
+    this.#work = work;
     const rules = new Set(allRules);
     const peers = new Map<string, BlockPeer | PodPeer>();
     const naming = new Map<string, Rule[]>();
@@ -43,7 +46,10 @@ export class PeerIndex {
     this.#naming = naming;
     const blocks = [...peers.values()].filter((peer) => peer.kind === "block");
     this.blocks = new Map(blocks.map((peer) => [peer, naming.get(peer.text) ?? []]));
-    this.#pods = new PodPeers([...peers.values()].filter((peer) => peer.kind === "pods"));
+    this.#pods = new PodPeers(
+      [...peers.values()].filter((peer) => peer.kind === "pods"),
+      work,
+    );
     const ports = [...rules].flatMap(({ ports = [] }) => ports.map(({ port }) => port));
     this.portNames = new Set(ports.filter((port) => typeof port === "string"));
     this.#numbers = new Map([...naming.keys()].map((text, number) => [text, number]));
@@ -92,7 +98,10 @@ export class PeerIndex {
       before.#representatives.get(text) === this.#representatives.get(text) &&
       areSameItems(before.#naming.get(text) ?? [], this.#naming.get(text) ?? []);
     const all = new Map([...before.#pods.all, ...this.#pods.all].map((peer) => [peer.text, peer]));
-    return new PodPeers([...all.values()].filter((peer) => !isAsBefore(peer)));
+    return new PodPeers(
+      [...all.values()].filter((peer) => !isAsBefore(peer)),
+      this.#work,
+    );
   }
 }
 
@@ -104,8 +113,10 @@ export class PodPeers {
   /** Caches, for each namespace, all selectors that can match its pods. */
   readonly #about = new Map<string, readonly PodPeer[]>();
   readonly #aboutOtherDomains: readonly PodPeer[];
+  readonly #work: Work;
 
-  constructor(all: readonly PodPeer[]) {
+  constructor(all: readonly PodPeer[], work: Work) {
+    this.#work = work;
     this.all = all;
     this.#aboutOtherDomains = all.filter(({ otherDomains }) => otherDomains !== "none");
     this.#of = Map.groupBy(all, ({ namespaces }) => (typeof namespaces === "string" ? namespaces : undefined));
@@ -114,14 +125,27 @@ export class PodPeers {
   /** Returns the selectors that match a pod. `namespaces` must be the same in all calls, because results are cached. */
   matching(pod: Pod, namespaces: Namespaces): readonly PodPeer[] {
     if (pod.otherDomain !== undefined)
-      return this.#aboutOtherDomains.filter((peer) => selectsPod(peer, pod, namespaces));
-    return this.#aboutOf(pod, namespaces).filter(({ pods }) => selects(pods, pod.labels));
+      return this.#filter(this.#aboutOtherDomains, (peer) => selectsPod(peer, pod, namespaces));
+    return this.#filter(this.#aboutOf(pod, namespaces), ({ pods }) => selects(pods, pod.labels));
+  }
+
+  #filter(peers: readonly PodPeer[], matches: (peer: PodPeer) => boolean): readonly PodPeer[] {
+    return peers.filter((peer) => {
+      const { pods, namespaces } = peer;
+      this.#work.spend(
+        1 + pods.requirements.length + (typeof namespaces === "string" ? 0 : namespaces.requirements.length),
+      );
+      const isMatch = matches(peer);
+      if (isMatch) this.#work.spend(stepsOf.listedRule);
+      return isMatch;
+    });
   }
 
   #aboutOf({ namespace }: Pod, namespaces: Namespaces): readonly PodPeer[] {
     return getOrCreate(this.#about, namespace, () => {
       const labels = namespaces.get(namespace);
-      const selecting = (this.#of.get(undefined) ?? []).filter(
+      const selecting = this.#filter(
+        this.#of.get(undefined) ?? [],
         (peer) => typeof peer.namespaces !== "string" && labels !== undefined && selects(peer.namespaces, labels),
       );
       return [...(this.#of.get(namespace) ?? []), ...selecting];

@@ -7,6 +7,7 @@ import { decide, goto, match } from "../../../host/nftables/rules.ts";
 import { type Port, portMax, protocols, type Rule } from "../objects/policy.ts";
 import type { Chain } from "./rule-set.ts";
 import { byTier, decidingWithoutPort } from "./tiers.ts";
+import { stepsOf, type Work } from "./work.ts";
 
 interface Span<Of = Rule> {
   readonly first: number;
@@ -26,7 +27,10 @@ export function portRules(
   matching: readonly Rule[],
   named: readonly NamedPort[],
   chainOf: (rule: Rule | undefined) => string,
+  work: Work,
 ): Chain {
+  for (const { ports = [] } of matching)
+    for (const port of ports) work.spend(named.length + stepsOf.element * numbersOf(port, named).length);
   const otherwise = decidingWithoutPort(matching);
   return protocols.flatMap((protocol) => {
     // A Pass rule can leave some ports undecided, although a later rule of its tier accepts all ports.

@@ -9,6 +9,7 @@ import { getOrCreate } from "../../../base/maps.ts";
 import type { NumberedIp } from "../objects/ip.ts";
 import type { Direction, Rule } from "../objects/policy.ts";
 import type { Subject } from "./subjects.ts";
+import { stepsOf, type Work } from "./work.ts";
 
 export interface SubjectGroup {
   readonly rules: readonly Rule[];
@@ -23,11 +24,13 @@ export type SubjectGroups = ReadonlyMap<string, SubjectGroup>;
 export function subjectGroupsOf(
   direction: Direction,
   subjects: readonly Subject[],
+  work: Work,
   before: SubjectGroups | undefined,
 ): SubjectGroups {
   const found = new Map<string, SubjectGroup & { readonly addresses: NumberedIp[] }>();
   const taken = new Set<string>();
   for (const { pod, rules } of subjects) {
+    for (const { ports = [] } of rules) work.spend(stepsOf.listedRule + 4 * ports.length);
     const names = new Set(rules.flatMap(({ ports = [] }) => ports.map(({ port }) => port)));
     const named = direction === "ingress" ? pod.ports.filter(({ name }) => names.has(name)) : [];
     const key = JSON.stringify([rules.map(({ id }) => id), named]);

@@ -6,7 +6,7 @@
 import { areSameItems } from "../../../base/lists.ts";
 import { getOrCreate } from "../../../base/maps.ts";
 import type { Cluster } from "../objects/cluster.ts";
-import type { NumberedIp } from "../objects/ip.ts";
+import { type NumberedIp, readIp } from "../objects/ip.ts";
 import { noNamespace, type Pod } from "../objects/pod.ts";
 import { type Direction, type Policy, type Rule, selectsPod, tiers } from "../objects/policy.ts";
 import { byDefault } from "./tiers.ts";
@@ -61,6 +61,19 @@ export function withContested({ egress, ingress }: Subjects): Subjects {
   };
   return { egress: guarded(egress), ingress: guarded(ingress) };
 }
+
+/**
+ * Denies all connections of pods without an object (`Cluster.unidentified`), because any policy may have selected them.
+ */
+export function withUnidentified(subjects: Subjects, { unidentified = [], policies }: Cluster): Subjects {
+  if (unidentified.length === 0 || policies.size === 0) return subjects;
+  const addresses = unidentified.flatMap((text) => readIp(text) ?? []);
+  const pod = { id: "", namespace: noNamespace, labels: {}, ports: [], addresses, peerAddresses: [], isHere: true };
+  const closed: Subject = { pod, rules: [withoutObject], isCut: false };
+  return { egress: [closed, ...subjects.egress], ingress: [closed, ...subjects.ingress] };
+}
+
+const withoutObject: Rule = { ...byDefault, id: "pod without an object", tier: "Admin", action: "Deny" };
 
 /** The addresses that subjects with different rules share. */
 export function contestedBy(subjects: readonly Subject[]): readonly NumberedIp[] {

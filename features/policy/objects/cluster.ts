@@ -32,6 +32,11 @@ export interface Cluster {
   readonly podGroups: PodGroups;
   /** The pods on this host. Every change creates a new set. */
   readonly here: ReadonlySet<Pod>;
+  /**
+   * The addresses of this host's pods that have no object. A router forgets a deleted pod when it restarts, and the
+   * pod's owner can keep it running. Every change creates a new array.
+   */
+  readonly unidentified?: readonly string[];
   /** The policies of all tiers, by id. Every change makes a new map. */
   readonly policies: ReadonlyMap<string, Policy>;
   /**

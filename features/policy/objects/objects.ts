@@ -45,12 +45,16 @@ export type PodTag = string;
  */
 export type PodSource = "kubernetes" | "mesh";
 
+/** The most invalid parts that are reported for one policy. Its author can write tens of thousands. */
+const reasonsMax = 10;
+
 export class Objects implements Cluster {
   namespaces: ReadonlyMap<string, Labels> = new Map();
   /** All pods, keyed by uid. */
   readonly pods = new Map<string, Pod>();
   readonly podGroups = new PodGroups();
   here: ReadonlySet<Pod> = new Set();
+  unidentified: readonly string[] = [];
   policies: ReadonlyMap<string, Policy> = new Map();
   podRanges: readonly string[] = [];
   egressAddresses: readonly string[] = [];
@@ -241,13 +245,18 @@ export class Objects implements Cluster {
     for (const id of removed.clusterPolicies ?? []) if (this.#clusterPolicyObjects.delete(id)) remove(id);
     const refused: RefusedObject[] = [];
     const isTaken = (kind: RefusedObject["kind"], name: string, read: (tolerate: Report) => Policy) => {
-      const refuse = ({ message }: Error) => refused.push({ kind, name, reason: message });
+      const reasons: string[] = [];
+      const refuse = ({ message }: Error) => reasons.push(message);
       try {
         policies.set(name, read(refuse));
         return true;
       } catch (error) {
         refuse(error as Error);
         return false;
+      } finally {
+        const omitted = reasons.splice(reasonsMax);
+        if (omitted.length > 0) reasons.push(`${omitted.length} more of its parts are invalid`);
+        for (const reason of reasons) refused.push({ kind, name, reason });
       }
     };
     for (const object of set.policies) {
@@ -317,6 +326,9 @@ export class Objects implements Cluster {
       const previous = before.get(tag);
       if (addresses !== previous && (previous === undefined || !areSameItems(addresses, previous))) this.#refresh(tag);
     }
+    if (this.#source === "mesh") return;
+    const unidentified = [...here].flatMap(([tag, addresses]) => (this.#sharing.has(tag) ? [] : addresses));
+    if (!areSameItems(unidentified, this.unidentified)) this.unidentified = unidentified;
   }
 
   #keyOf(pod: PodObject): string {

@@ -29,6 +29,20 @@ const Text = textThat((text) => text !== "" && isPrintable(text, 253), "a string
 const Addresses = optionalListOf(parsed(parseIp, "an IP address"), 100);
 const Spec = v.optional(v.any(), {});
 
+/**
+ * A rule with a port's name gets an element for each port of that name. So without a limit, a pod could inflate the
+ * egress rules of other namespaces.
+ */
+const portsOfOneNameMax = 16;
+const NamedPorts = v.pipe(
+  // biome-ignore lint/plugin: The list is a constant.
+  optionalListOf(onlyFieldsOf({ name: Text, protocol: oneOf(...protocols), port: PortNumber }), namedPortsMax),
+  v.check(
+    (ports) => [...Map.groupBy(ports, ({ name }) => name).values()].every(({ length }) => length <= portsOfOneNameMax),
+    `has over ${portsOfOneNameMax} ports with the same name`,
+  ),
+);
+
 const Namespace = v.pipe(
   onlyFieldsOf({ name: NamespaceName, labels: v.optional(LabelMap) }),
   v.transform(({ name, labels }) => namespaceOf(name, labels)),
@@ -39,8 +53,7 @@ const Pod = onlyFieldsOf({
   labels: LabelMap,
   uid: Text,
   addresses: Addresses,
-  // biome-ignore lint/plugin: The list is a constant.
-  ports: optionalListOf(onlyFieldsOf({ name: Text, protocol: oneOf(...protocols), port: PortNumber }), namedPortsMax),
+  ports: NamedPorts,
   // The annotations are validated only when the pod starts. If an invalid value made the router refuse the whole object,
   // the pod's author could keep later changes of its labels from taking effect.
   route: v.fallback(v.optional(v.string()), undefined),
