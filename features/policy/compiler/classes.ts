@@ -119,6 +119,11 @@ export class Classes {
     return getOrCreate(this.#known, peer.key, () => this.#make(peer));
   }
 
+  /** Whether `of` would make a class that the kernel does not have yet. */
+  isNew({ key }: PeerIdentity): boolean {
+    return !this.#known.has(key) && !this.#before.has(key);
+  }
+
   #make(peer: PeerIdentity): PeerClass {
     const { key, isNamedBy, ports: named, families: spoken = ipFamilies } = peer;
     const broader = peer === anyone ? undefined : this.of(peer.broader ?? anyone);

@@ -48,7 +48,7 @@ test.each<[string, () => readonly IngressRule[]]>([
   ],
   [
     "a class for each address",
-    () => times(12, (bit) => ({ from: times(4_096, (at) => ((at >> bit) & 1 ? [block(at)] : [])).flat() })),
+    () => times(11, (bit) => ({ from: times(2_048, (at) => ((at >> bit) & 1 ? [block(at)] : [])).flat() })),
   ],
   [
     "many rules for each interval",

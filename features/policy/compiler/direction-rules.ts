@@ -120,10 +120,10 @@ export class DirectionRules {
       for (const [interval, { first }] of representativesOf(
         this.#intervals[family].map((span) => [span, span.rules]),
       )) {
-        if (first === interval.first) work.spend(stepsOf.blockClass);
         const those = new Set(interval.rules);
         const isNamedBy = (rule: Rule) => those.has(rule);
         const peer = { key: `${family} ${first}`, isNamedBy, ports: [], families: [family] };
+        if (this.#classes.isNew(peer)) work.spend(stepsOf.blockClass);
         this.#placed.set(interval, { peer, of: this.#classes.of(peer) });
       }
     const tables = { IPv4: this.#blocksOf("IPv4"), IPv6: this.#blocksOf("IPv6") };

@@ -11,8 +11,11 @@ export const stepsOf = {
   element: 200,
   /** A class of pods. Their number is bounded by the pods that run. */
   podClass: 1_000,
-  /** A class of IP blocks. It costs more, because other namespaces' pods may need an element in each. */
-  blockClass: 10_000,
+  /**
+   * A class of IP blocks. The kernel's time grows with the square of their number, and other namespaces' pods may need
+   * an element in each.
+   */
+  blockClass: 40_000,
 } as const;
 
 /** The steps that the policies of one namespace may take on one host. */
