@@ -82,6 +82,8 @@ void Datapath::tick() {
     heartbeats.beat(peer);
     hasPathChanged = hasPathChanged || peer.path.state != before;
     fastPaths.beat(peer);
+    // The router needs the counters of a peer that it watches, even if that peer has no endpoint and so no timers.
+    if (peer.path.isWatched(now)) reports.noteActivity();
     // Sends the frames that were queued while a next hop had no session or had not answered yet.
     sender.sendPending(peer);
     assembler.expire(peer);
