@@ -5,6 +5,7 @@
  *
  * Limits: `connectionsMax` connections; `headerBytesMax` for URL and headers; headers and body within `requestMs`.
  */
+
 import { once } from "node:events";
 import { chmodSync, chownSync, readFileSync, rmSync } from "node:fs";
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
@@ -14,6 +15,7 @@ import { isServed } from "../../base/unix-socket.ts";
 import { apiError, httpStatusOf, problemOf } from "../error.ts";
 import { type Handlers, type HttpReply, type Route, type RouteName, routes, type Subscribe } from "../routes.ts";
 import { matchPath, readFields } from "./request.ts";
+import { checkTimeLimitsWhileConnected } from "./time-limits.ts";
 
 // An `import` of node:http would eagerly load all its dependencies, which costs 13 MB and 50 ms (decision 0007).
 const { createServer } = process.getBuiltinModule("node:http");
@@ -37,11 +39,10 @@ export function createApiServer(handlers: Partial<Handlers>, onFault: (error: un
       requestTimeout: requestMs,
       headersTimeout: requestMs,
       maxHeaderSize: headerBytesMax,
-      // How often Node checks the time limits.
-      connectionsCheckingInterval: 2_000,
     },
     answererOf(handlers, onFault),
   );
+  checkTimeLimitsWhileConnected(server, 2_000);
   server.maxConnections = connectionsMax;
   return server;
 }

@@ -173,6 +173,6 @@ export function floodRules(ports: FloodPorts, known: Known, isDropping: boolean,
       setOf(sessions, known.sessions),
       ...families.flatMap((sets) => [setOf(sets.peers, peersOf(sets.family)), sets.flooded, sets.syns, sets.segments]),
     ],
-    chains: getOrCreate(builtChains, `${numbersOf(ports)} ${isDropping}`, () => buildChains(ports, isDropping)),
+    chains: getOrCreate(builtChains, `${numbersOf(ports).join()} ${isDropping}`, () => buildChains(ports, isDropping)),
   };
 }

@@ -9,6 +9,7 @@
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { closeNow, isAskedByAddress, listenAt, withoutPipelining } from "../../api/server/loopback.ts";
+import { checkTimeLimitsWhileConnected } from "../../api/server/time-limits.ts";
 import type { ReadyView } from "../../api/status.ts";
 import { type Endpoint, formatEndpoint } from "../../base/address.ts";
 import { isLoopback } from "../../base/ip.ts";
@@ -39,9 +40,8 @@ export async function serveMetrics(at: Endpoint | undefined, sources: MetricsSou
   const server = createServer({
     requestTimeout: requestMs,
     headersTimeout: requestMs,
-    // How often Node checks the time limits.
-    connectionsCheckingInterval: 1_000,
   });
+  checkTimeLimitsWhileConnected(server, 1_000);
   server.maxConnections = connectionsMax;
   const isOwnOnly = isLoopback(at.host);
   let scrape: Promise<ReturnType<typeof metricsText>> | undefined;

@@ -60,15 +60,15 @@ export function watchStalls(now: () => Millis, loop: LoopDelay = eventLoopDelay(
 }
 
 function eventLoopDelay(): LoopDelay {
-  const { takeLoopDelay } = loadAddon();
-  let longestMs = takeLoopDelay();
+  const addon = loadAddon();
+  let longestMs = addon.takeLoopDelay();
   return {
     longestMs() {
-      longestMs = Math.max(longestMs, takeLoopDelay());
+      longestMs = Math.max(longestMs, addon.takeLoopDelay());
       return longestMs;
     },
     reset() {
-      takeLoopDelay();
+      addon.takeLoopDelay();
       longestMs = 0;
     },
   };

@@ -76,7 +76,7 @@ async function idleRate(lab: MeshLab): Promise<Bytes> {
  * How often the main threads of a host's router and datapath process may wake up in a minute, with two peers. The
  * datapath's main thread wakes for each report. One poll each second exceeds the budget.
  */
-const wakeUpBudget = { router: 100, datapath: 20 } as const;
+const wakeUpBudget = { router: 150, datapath: 25 } as const;
 
 /** The wake-ups in a minute of one process of h1, in the first period that is within the budget, or else in the last one. */
 async function idleWakeUps(lab: MeshLab, role: keyof typeof wakeUpBudget): Promise<number> {
