@@ -3,7 +3,6 @@
  * section, and the UDP payload size and DNSSEC OK bit of EDNS (RFC 6891). So equal queries are forwarded as equal bytes
  * and can share a response, and no client receives another client's cookie (RFC 7873).
  */
-import { decode, type OptAnswer } from "dns-packet";
 
 const headerLength = 12;
 const optionsLength = 11;
@@ -12,6 +11,8 @@ const nameBytesMax = 255;
 /** The size limit of a query. The longest name plus EDNS with cookies and padding (RFC 8467) needs less than half. */
 const queryBytesMax = 1_232;
 export const optionsType = 41;
+/** The DNSSEC OK bit among the 16 flags of an OPT record (RFC 3225). */
+const dnssecOk = 0x8000;
 
 /**
  * Whether a message has exactly one question and no records except an EDNS OPT record. Check this before decoding: the
@@ -30,20 +31,14 @@ export function isPlainQuery(query: Buffer): boolean {
 export function passedOn(query: Buffer): Buffer | undefined {
   if (!isPlainQuery(query)) return undefined;
   const end = questionEnd(query);
-  let options: OptAnswer | undefined;
-  try {
-    options = decode(query).additionals?.find(({ type }) => type === "OPT") as OptAnswer | undefined;
-  } catch {
-    return undefined;
-  }
-  const forwarded = Buffer.concat([query.subarray(0, end), Buffer.alloc(options === undefined ? 0 : optionsLength)]);
-  forwarded.writeUInt16BE(1, 4);
-  forwarded.fill(0, 6, 10);
-  forwarded.writeUInt16BE(options === undefined ? 0 : 1, 10);
-  if (options !== undefined) {
-    forwarded.writeUInt16BE(optionsType, end + 1);
-    forwarded.writeUInt16BE(options.udpPayloadSize, end + 3);
-    forwarded.writeUInt16BE(options.flag_do ? 0x8000 : 0, end + 7);
+  const hasOptions = query.readUInt16BE(10) === 1;
+  const forwarded = Buffer.from(query.subarray(0, hasOptions ? end + optionsLength : end));
+  if (hasOptions) {
+    // After the name, the type and the payload size come the extended code and the version, the flags, and the length
+    // of the options.
+    forwarded.writeUInt16BE(0, end + 5);
+    forwarded.writeUInt16BE(query.readUInt16BE(end + 7) & dnssecOk, end + 7);
+    forwarded.writeUInt16BE(0, end + 9);
   }
   return forwarded;
 }
@@ -81,14 +76,13 @@ export function queriedName(query: Buffer): string {
  */
 export function queriedHostName(query: Buffer): string | undefined {
   const labels = labelsOf(query);
-  return labels.length > 0 && labels.every((label) => /^[\w-]+$/.test(label))
-    ? labels.join(".").toLowerCase()
-    : undefined;
+  return /^[\w-]+$/.test(labels.join("")) ? labels.join(".").toLowerCase() : undefined;
 }
 
 function labelsOf(query: Buffer): readonly string[] {
+  const text = query.toString("latin1");
   const labels: string[] = [];
   for (let at = headerLength, length = query[at]; length; at += 1 + length, length = query[at])
-    labels.push(query.toString("latin1", at + 1, at + 1 + length));
+    labels.push(text.slice(at + 1, at + 1 + length));
   return labels;
 }

@@ -128,7 +128,9 @@ export class DnsServer {
     const services = hooks.services(row?.hostInterface, networks);
     let response = this.#responder.respond(query, isStream, networks, services);
     if (response.kind === "ignore") return;
-    if (row !== undefined && isPlainQuery(query) && !hooks.screen().permits(row, queriedHostName(query))) {
+    const isPlain = isPlainQuery(query);
+    const name = isPlain ? queriedHostName(query) : undefined;
+    if (row !== undefined && isPlain && !hooks.screen().permits(row, name)) {
       this.counts.unknown++;
       return send(noSuchName(query));
     }
@@ -153,7 +155,6 @@ export class DnsServer {
     const forwarded = await this.#forward(asked, clients.addresses.get(client), networks);
     if (forwarded !== undefined && !isRefusal(forwarded)) {
       this.counts.forwarded++;
-      const name = queriedHostName(query);
       const answer = addressesIn(forwarded);
       // Record the addresses only if the container still exists. It may have stopped while the query was forwarded.
       if (
@@ -191,16 +192,15 @@ export class DnsServer {
     );
   }
 
-  async #forward(asked: Asked, row: ClientRow | undefined, networks: readonly number[]) {
+  #forward(asked: Asked, row: ClientRow | undefined, networks: readonly number[]) {
     const { query } = asked;
     const { hooks } = this.#deps;
     // Do not forward for a container without an egress interface, or for a pod, whose policies may deny access to the
     // cluster's DNS. A forwarded query would let data leave despite these restrictions.
     if (row?.isInternal || row?.pod !== undefined) return undefined;
     if (row !== undefined && !hooks.screen().mayForward(row, queriedName(query))) return undefined;
-    const name = `.${queriedName(query)}`;
     const zones = networks.includes(defaultNetwork) ? [...hooks.resolvers()] : [];
-    const server = zones.find(([zone]) => name.endsWith(`.${zone}`))?.[1];
+    const server = zones.find(([zone]) => `.${queriedName(query)}`.endsWith(`.${zone}`))?.[1];
     return this.transport.forward(asked, { server, chosen: row?.dnsServers });
   }
 }
