@@ -75,13 +75,17 @@ export class DatagramSocket {
   }
 }
 
+/** Creates a socket that accepts only numeric addresses. Its `lookup` is synchronous, so `send` is synchronous too. */
+export function newDatagramSocket(family: 4 | 6): Socket {
+  return createSocket({ type: `udp${family}`, lookup: (address, _, found) => found(null, address, family) });
+}
+
 /**
  * Wraps a bound descriptor in a Node socket, which closes the descriptor when it is closed itself. No other socket can
  * bind the same port afterwards.
  */
 export function datagramSocketOn(descriptor: number, family: 4 | 6): Socket {
-  // All addresses are numeric. With a synchronous `lookup`, `send` is synchronous too.
-  const socket = createSocket({ type: `udp${family}`, lookup: (address, _, found) => found(null, address, family) });
+  const socket = newDatagramSocket(family);
   socket.bind({ fd: descriptor });
   // libuv enables port sharing (SO_REUSEADDR) when it adopts a descriptor, so disable it again.
   loadAddon().sharePort(descriptor, false);

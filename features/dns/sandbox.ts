@@ -29,6 +29,7 @@ import {
 } from "../../host/nftables/rules.ts";
 import type { HeldSockets } from "../held-sockets.ts";
 import { datagramSocketOn } from "./datagram-socket.ts";
+import { QuerySockets } from "./query-sockets.ts";
 
 /** The source address of the queries that the router forwards to Docker's resolver. The rules do not divert these. */
 const forwarder = "127.0.67.83";
@@ -39,6 +40,9 @@ const forwarder = "127.0.67.83";
  */
 const ownMark = 0x6783;
 const tableName = "weave_dns";
+
+/** The timeout for a query to Docker's resolver, which itself waits 4 seconds for each of up to three servers. */
+export const dockersPatienceMs: Millis = 12_000;
 
 export const heartbeatEveryMs: Millis = 500;
 /** How long queries are still diverted to a router that sends no heartbeats. musl gives up after 5 seconds. */
@@ -71,6 +75,10 @@ export interface SandboxHandlers {
 export class Sandbox {
   /** The path of the container's network namespace. */
   netns: string;
+  /** The sockets in that namespace from which UDP queries are forwarded to Docker's resolver. */
+  readonly querySockets = new QuerySockets(() => datagramSocketOn(connectIn(this.netns, false), 4), {
+    timeoutMs: dockersPatienceMs,
+  });
   readonly #held: HeldSockets;
   readonly #descriptors: Readonly<Record<"udp" | "tcp" | "nftables", number>>;
   readonly #udp: UdpSocket;
@@ -137,6 +145,7 @@ export class Sandbox {
   close(): void {
     for (const descriptor of Object.values(this.#descriptors)) this.#held.remove(descriptor);
     this.#udp.close();
+    this.querySockets.close();
     this.#tcp.close();
     for (const connection of this.#connections) connection.destroy();
     close(this.#descriptors.nftables, () => {});

@@ -55,6 +55,7 @@ export class SocketTransport implements DnsTransport {
 
   end(): void {
     this.#held.end();
+    this.#upstream.close();
     clearTimeout(this.#heartbeat);
     for (const sandbox of this.#sandboxes.values()) sandbox.close();
     this.#sandboxes.clear();
@@ -112,9 +113,9 @@ export class SocketTransport implements DnsTransport {
     else if (isPlainQuery(asked.query)) this.#queue.add(this.#quotaKey(asked.client), () => this.#handler.take(asked));
   }
 
-  forward({ query, isStream, client }: Asked, via: Omit<Via, "netns">): Promise<Buffer | undefined> {
-    const netns = this.#sandboxes.get(client)?.netns;
-    return this.#upstream.ask(query, isStream, this.#quotaKey(client), { ...via, netns });
+  forward({ query, isStream, client }: Asked, via: Omit<Via, "sandbox">): Promise<Buffer | undefined> {
+    const sandbox = this.#sandboxes.get(client);
+    return this.#upstream.ask(query, isStream, this.#quotaKey(client), { ...via, sandbox });
   }
 
   upstreamServers(): readonly string[] {

@@ -49,7 +49,7 @@ export interface DnsTransport {
   /** Passes a query to the handler: at once, or later if the server is busy. It may be dropped under a flood. */
   admit(asked: Asked): void;
   /** Forwards a query. Resolves with undefined if no server responded in time, or the client has too many pending. */
-  forward(asked: Asked, via: Omit<Via, "netns">): Promise<Buffer | undefined>;
+  forward(asked: Asked, via: Omit<Via, "sandbox">): Promise<Buffer | undefined>;
   /** The host's own upstream servers. */
   upstreamServers(): readonly string[];
 }

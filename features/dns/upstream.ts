@@ -5,15 +5,16 @@
  */
 
 import { randomInt } from "node:crypto";
-import { createSocket } from "node:dgram";
 import { connect, Socket } from "node:net";
 import { fallBackTo } from "../../base/ignored-errors.ts";
 import { familyOf } from "../../base/ip.ts";
 import { dockersResolver } from "../../host/filter/dns-ports.ts";
 import { resolvConf, serversIn } from "../../host/system/resolv-conf.ts";
 import { ClientQuota } from "./client-quota.ts";
+import { newDatagramSocket } from "./datagram-socket.ts";
 import { numberedAs, passedOn, questionEnd } from "./query.ts";
-import { connectIn } from "./sandbox.ts";
+import { QuerySockets } from "./query-sockets.ts";
+import { connectIn, dockersPatienceMs, type Sandbox } from "./sandbox.ts";
 import { FrameReader, framed } from "./stream.ts";
 import { uncached } from "./uncached.ts";
 
@@ -24,21 +25,21 @@ const patienceMs = 2_000;
  * up for a lost datagram.
  */
 const resendMs = 700;
-/** The timeout for a query to Docker's resolver, which itself waits 4 seconds for each of up to three servers. */
-const dockersPatienceMs = 12_000;
 const rereadMs = 5_000;
 /** The maximum number of forwarded queries, of all clients together, that wait for a response. */
 const queriesMax = 1_024;
 const headerLength = 12;
 /** The response codes SERVFAIL, NOTIMP and REFUSED, after which the next server is tried, as the C library does. */
 const refusals = [2, 4, 5];
+/** A failure to open a socket counts as no response. */
+const withoutResponse = fallBackTo(undefined, "dns-upstream-is-unreachable");
 
 /** Alternatives to the host's own upstream servers for one query. The first field that is set is used. */
 export interface Via {
   /** The address of a Kubernetes cluster's DNS server. */
   readonly server?: string | undefined;
-  /** The path of the container's network namespace, in which the query is sent to Docker's resolver. */
-  readonly netns?: string | undefined;
+  /** The container in whose network namespace the query is sent to Docker's resolver. */
+  readonly sandbox?: Pick<Sandbox, "netns" | "querySockets"> | undefined;
   /** The servers of Docker's option `--dns`. */
   readonly chosen?: readonly string[] | undefined;
 }
@@ -47,6 +48,10 @@ export class Upstream {
   readonly #isOwn: (address: string) => boolean;
   readonly #underWay = new Map<string, Promise<Buffer | undefined>>();
   readonly #quota = new ClientQuota(queriesMax);
+  readonly #sockets = {
+    IPv4: new QuerySockets(() => newDatagramSocket(4), { timeoutMs: patienceMs, resendMs }),
+    IPv6: new QuerySockets(() => newDatagramSocket(6), { timeoutMs: patienceMs, resendMs }),
+  };
   #servers: readonly string[] = [];
   #readAt = Number.NEGATIVE_INFINITY;
   /** The upstream server that gave the last useful response. It is tried first for the next query. */
@@ -83,6 +88,10 @@ export class Upstream {
     return this.#servers;
   }
 
+  close(): void {
+    for (const sockets of Object.values(this.#sockets)) sockets.close();
+  }
+
   #serversFor({ chosen = [] }: Via): readonly string[] {
     const others = chosen.filter((address) => !this.#isOwn(address));
     return others.length > 0 ? others : this.servers;
@@ -90,7 +99,7 @@ export class Upstream {
 
   /** Forwards a query, unless an identical query is pending. In that case both share the response. */
   #askOnce(query: Buffer, isStream: boolean, via: Via): Promise<Buffer | undefined> {
-    const key = `${via.server ?? via.netns ?? via.chosen?.join()} ${isStream} ${query.toString("latin1", 2)}`;
+    const key = `${via.server ?? via.sandbox?.netns ?? via.chosen?.join()} ${isStream} ${query.toString("latin1", 2)}`;
     const asked =
       this.#underWay.get(key) ?? this.#askAll(query, isStream, via).finally(() => this.#underWay.delete(key));
     this.#underWay.set(key, asked);
@@ -99,20 +108,17 @@ export class Upstream {
 
   /** Tries the servers in order. Returns the first response that is not a refusal, or else the last refusal. */
   async #askAll(query: Buffer, isStream: boolean, via: Via): Promise<Buffer | undefined> {
-    const ask = isStream ? askByTcp : askByUdp;
     if (via.server !== undefined) {
-      const response = await ask(via.server, query).catch(fallBackTo(undefined, "dns-upstream-is-unreachable"));
+      const response = await this.#askServer(via.server, query, isStream);
       return response && uncached(response);
     }
-    if (via.netns !== undefined)
-      return ask(dockersResolver, query, via.netns).catch(fallBackTo(undefined, "dns-upstream-is-unreachable"));
+    if (via.sandbox !== undefined) return askDocker(via.sandbox, query, isStream);
     let refusal: Buffer | undefined;
     const servers = this.#serversFor(via);
     const preferred = servers.filter((server) => server === this.#first);
     const remaining = servers.filter((server) => server !== this.#first);
     for (const server of [...preferred, ...remaining]) {
-      // A failure to open a socket counts as no response.
-      const response = await ask(server, query).catch(fallBackTo(undefined, "dns-upstream-is-unreachable"));
+      const response = await this.#askServer(server, query, isStream);
       if (response === undefined) continue;
       if (!isRefusal(response)) {
         this.#first = server;
@@ -122,6 +128,22 @@ export class Upstream {
     }
     return refusal;
   }
+
+  #askServer(server: string, query: Buffer, isStream: boolean): Promise<Buffer | undefined> {
+    const response = isStream ? askByTcp(server, query) : askByUdp(this.#sockets[familyOf(server)], server, query);
+    return response.catch(withoutResponse);
+  }
+}
+
+function askDocker(
+  sandbox: NonNullable<Via["sandbox"]>,
+  query: Buffer,
+  isStream: boolean,
+): Promise<Buffer | undefined> {
+  const response = isStream
+    ? askByTcp(dockersResolver, query, sandbox.netns)
+    : askByUdp(sandbox.querySockets, dockersResolver, query);
+  return response.catch(withoutResponse);
 }
 
 export function isRefusal(response: Buffer): boolean {
@@ -129,34 +151,10 @@ export function isRefusal(response: Buffer): boolean {
 }
 
 /** Sends a query by UDP, with a new source port and a random id, so that an attacker cannot forge the response. */
-function askByUdp(server: string, query: Buffer, netns?: string): Promise<Buffer | undefined> {
-  return new Promise((resolve) => {
-    const fd = netns === undefined ? undefined : connectIn(netns, false);
-    const socket = createSocket(familyOf(server) === "IPv6" ? "udp6" : "udp4");
-    const asked = Buffer.from(query);
-    asked.writeUInt16BE(randomInt(65_536));
-    let isOver = false;
-    let resending: NodeJS.Timeout | undefined;
-    const end = (response: Buffer | undefined) => {
-      if (isOver) return;
-      isOver = true;
-      clearTimeout(timer);
-      clearInterval(resending);
-      socket.close();
-      resolve(response);
-    };
-    const timer = setTimeout(() => end(undefined), fd === undefined ? patienceMs : dockersPatienceMs);
-    socket.on("error", () => end(undefined));
-    socket.on("message", (response) => {
-      if (isResponseTo(response, asked)) end(response);
-    });
-    socket.once("connect", () => {
-      socket.send(asked);
-      if (fd === undefined) resending = setInterval(() => socket.send(asked), resendMs);
-    });
-    if (fd !== undefined) socket.bind({ fd });
-    socket.connect(port, server);
-  });
+function askByUdp(sockets: QuerySockets, server: string, query: Buffer): Promise<Buffer | undefined> {
+  const asked = Buffer.from(query);
+  asked.writeUInt16BE(randomInt(65_536));
+  return sockets.exchange({ server, port, query: asked, isResponse: isResponseTo });
 }
 
 function askByTcp(server: string, query: Buffer, netns?: string): Promise<Buffer | undefined> {

@@ -141,6 +141,17 @@ test("other names go where Docker sends them, and a container that publishes por
   expect(await findsAtOnce("--network weave --dns 127.0.0.9", "example.org", "far")).toEqual(["", far]);
 });
 
+test("each query that the router passes to Docker's resolver leaves from a new port", async () => {
+  const table = `table ip ports {
+    set seen { type inet_service; flags dynamic; }
+    chain out { type filter hook output priority -400; ip saddr 127.0.67.83 add @seen { udp sport }; }
+  }`;
+  const script = `nft "${table}"; dig +short @127.0.0.11 ${"example.org ".repeat(20)} | uniq; nft list table ip ports; nft delete table ip ports`;
+  const printed = await sh("h1", `${entering("client-h1")} sh -c '${script}'`);
+  expect(printed.split("\n")[0]).toBe(outside);
+  expect(/elements = {([^}]*)}/.exec(printed)?.[1]?.split(",").length).toBeGreaterThan(15);
+});
+
 test.each(hosts)("a container on %s gets the setting for neighbours behind slow links", (host) =>
   soon(() => sh(host, `docker exec client-${host} cat /proc/sys/net/ipv4/neigh/eth0/mcast_resolicit`)).toBe("3"),
 );
