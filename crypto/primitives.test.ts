@@ -1,4 +1,5 @@
 /** One contract for the real primitives and the stand-in, published vectors for the real ones, and records. */
+import nacl from "tweetnacl";
 import { describe, expect, it } from "vitest";
 import { fromHex, toHex, utf8Encode } from "../base/bytes.ts";
 import { realCrypto, stretchPassword } from "./primitives.ts";
@@ -56,6 +57,17 @@ describe.each([
 });
 
 describe("real primitives", () => {
+  it("seal and open boxes as NaCl does, even for a low-order point or a key with its top bit set", () => {
+    const [text, nonce, secret] = [utf8Encode("word"), bytes(3, 24), bytes(1)];
+    for (const key of [realCrypto.x25519PublicKey(bytes(2)), bytes(0), bytes(0x99), bytes(255)]) {
+      const sealed = nacl.box(text, nonce, key, secret);
+      expect(realCrypto.box(text, nonce, key, secret)).toEqual(sealed);
+      expect(realCrypto.openBox(sealed, nonce, key, secret)).toEqual(text);
+      expect(realCrypto.openBox(sealed, bytes(4, 24), key, secret)).toBeUndefined();
+    }
+    expect(() => realCrypto.box(text, nonce, bytes(2, 31), secret)).toThrow();
+  });
+
   it("give the values of RFC 8032 (7.1, test 2) and RFC 7748 (6.1)", () => {
     const seed = hex("4ccd089b28ff96da9db6c346ec114e0f5b8a319f35aba624da8cf6ed4fb8a6fb");
     const publicKey = "3d4017c3e843895a92b70aa74d1b7ebc9c982ccf2ec4968cc0cd55f12af4660c";

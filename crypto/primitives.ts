@@ -1,7 +1,7 @@
 /**
- * The real `Crypto`: Ed25519, X25519, ML-KEM, HKDF, SHA and scrypt by node:crypto, box by tweetnacl.
+ * The real `Crypto`: Ed25519, X25519, ML-KEM, HKDF, SHA and scrypt by node:crypto, and the cipher of box by tweetnacl.
  * Signing keys are converted to key objects once and cached, because building a key object costs as much as using it.
- * Costs on one core: signature 0.05 ms, verification 0.1 ms, X25519 0.1 ms, ML-KEM 0.3 ms for both sides, box 1.6 ms.
+ * Costs on one core: signature 0.05 ms, verification 0.1 ms, X25519 0.1 ms, ML-KEM 0.3 ms for both sides.
  */
 
 import {
@@ -21,7 +21,7 @@ import {
 import { openSync, readSync } from "node:fs";
 import nacl from "tweetnacl";
 import { assert } from "../base/assert.ts";
-import { toHex } from "../base/bytes.ts";
+import { toHex, utf8Encode } from "../base/bytes.ts";
 import { setLatest } from "../base/maps.ts";
 import type { Random } from "../base/random.ts";
 import { type Crypto, kemCiphertextBytes } from "./crypto.ts";
@@ -40,18 +40,10 @@ export const realCrypto: Crypto = {
   },
 
   x25519PublicKey: (secret) => rawPublicKey(freshPrivateKey("x25519", secret)),
-  x25519(secret, key) {
-    const object = freshPublicKey("x25519", key);
-    if (object === undefined) return undefined;
-    try {
-      return new Uint8Array(diffieHellman({ privateKey: freshPrivateKey("x25519", secret), publicKey: object }));
-    } catch {
-      return undefined; // a low-order point: OpenSSL refuses the all-zero result
-    }
-  },
+  x25519,
 
-  box: (plaintext, nonce, key, secret) => nacl.box(plaintext, nonce, key, secret),
-  openBox: (sealed, nonce, key, secret) => nacl.box.open(sealed, nonce, key, secret) ?? undefined,
+  box: (plaintext, nonce, key, secret) => nacl.box.after(plaintext, nonce, boxKey(secret, key)),
+  openBox: (sealed, nonce, key, secret) => nacl.box.open.after(sealed, nonce, boxKey(secret, key)) ?? undefined,
 
   kemKeyPair(seed) {
     const key = createPrivateKey({ key: Buffer.from(seed), format: "raw-seed", asymmetricKeyType: kem });
@@ -68,6 +60,36 @@ export const realCrypto: Crypto = {
     return { secret: new Uint8Array(sharedKey), ciphertext: new Uint8Array(ciphertext) };
   },
 };
+
+function x25519(secret: Uint8Array, key: Uint8Array): Uint8Array | undefined {
+  const object = freshPublicKey("x25519", key);
+  if (object === undefined) return undefined;
+  try {
+    return new Uint8Array(diffieHellman({ privateKey: freshPrivateKey("x25519", secret), publicKey: object }));
+  } catch {
+    return undefined; // a low-order point: OpenSSL refuses the all-zero result
+  }
+}
+
+/** tweetnacl exports this function, but its type declarations omit it. */
+const { lowlevel } = nacl as unknown as {
+  lowlevel: {
+    crypto_core_hsalsa20(output: Uint8Array, input: Uint8Array, key: Uint8Array, constant: Uint8Array): void;
+  };
+};
+
+/**
+ * Derives the symmetric key of a box, as NaCl's `crypto_box_beforenm` does. tweetnacl's own X25519 is written in
+ * JavaScript, and takes milliseconds.
+ */
+function boxKey(secret: Uint8Array, key: Uint8Array): Uint8Array {
+  assert(key.length === nacl.box.publicKeyLength, "the public key of a box has 32 bytes");
+  // NaCl accepts a low-order point, whose shared secret is zero. That exposes only the box of the host that chose it.
+  const shared = x25519(secret, key) ?? new Uint8Array(32);
+  const derived = new Uint8Array(nacl.box.sharedKeyLength);
+  lowlevel.crypto_core_hsalsa20(derived, new Uint8Array(16), shared, utf8Encode("expand 32-byte k"));
+  return derived;
+}
 
 export const systemRandom: Random = {
   bytes: (length) => new Uint8Array(kernelRandomBytes(length)),
