@@ -1,6 +1,6 @@
 /** Which real processes count as stuck. */
 import { spawn } from "node:child_process";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { type ProgressOptions, whileProgressing } from "./process-progress.ts";
 import { slowDown } from "./testing/slow-down.ts";
 
@@ -42,6 +42,18 @@ test.each([
 test("an endless loop is stuck when it has used its CPU time", async () => {
   const error = "used 0.2 s of CPU time without finishing";
   expect(await watch(start(loop), { cpuMsMax: 200 })).toEqual({ ok: false, error });
+});
+
+test("after a minute of waiting, the probes are a second apart", async () => {
+  vi.useFakeTimers({ toFake: ["performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const startedAt = Date.now();
+  let probes = 0;
+  await whileProgressing({ pids: () => [], idleMsMax: 60_000 }, () => {
+    vi.advanceTimersByTime(60_000);
+    return ++probes === 2 || undefined;
+  });
+  expect(Date.now() - startedAt).toBeGreaterThan(900);
 });
 
 test("a process whose child works is not stuck", async () => {

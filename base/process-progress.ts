@@ -23,7 +23,13 @@ export interface ProgressOptions {
   readonly cpuMsMax?: Millis;
 }
 
-const pollMs: Millis = 25;
+const pauseMsMin: Millis = 25;
+const pauseMsMax: Millis = 1_000;
+/**
+ * The pause between two probes, as a share of the time waited so far. A long wait means that the machine is short of
+ * CPU time, and frequent probes would take more of it from the processes.
+ */
+const pauseShare = 0.05;
 const sampleMsMax: Millis = 1_000;
 /** The unit of CPU times in /proc, which is the same on all architectures that weave supports. */
 const tickMs: Millis = 10;
@@ -40,9 +46,12 @@ export async function whileProgressing<T>(
   const end = new AbortController();
   const { signal } = end;
   const poll = async () => {
-    for (; ; await sleep(pollMs, undefined, { signal })) {
+    const began = performance.now();
+    for (;;) {
       const value = await probe();
       if (value !== undefined) return ok(value);
+      const pauseMs = Math.min(pauseMsMax, Math.max(pauseMsMin, pauseShare * (performance.now() - began)));
+      await sleep(pauseMs, undefined, { signal });
     }
   };
   try {
