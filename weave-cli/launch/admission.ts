@@ -43,7 +43,8 @@ export async function awaitAdmission(): Promise<StatusView> {
   const client = new WeaveClient();
   note(`weave: joining the mesh, up to ${admissionSeconds} s`);
   const began = performance.now();
-  for (const deadline = began + 1_000 * admissionSeconds; ; await sleep(pollMs)) {
+  // Only the pauses count towards the limit, so a router that answers slowly on an overloaded host gets more time.
+  for (let pausedMs = 0; ; pausedMs += await sleep(pollMs, pollMs)) {
     const status = await client.call("GET /v1/status");
     if (status.router.excluded) throw new WeaveError("NOT_A_MEMBER", status.router.excluded);
     if (!(await isOutsider(status))) return client.call("GET /v1/status");
@@ -55,7 +56,7 @@ export async function awaitAdmission(): Promise<StatusView> {
     const isRefused =
       connections.length > 0 &&
       connections.every((connection) => failedAtTlsAddress(connection) && connection.reasonCode === "tunnel-refused");
-    if (performance.now() < deadline + admissionRoundTrips * status.router.roundTripMs && !isRefused) continue;
+    if (pausedMs < 1_000 * admissionSeconds + admissionRoundTrips * status.router.roundTripMs && !isRefused) continue;
     const [noIpv4] = (await nat64Findings(await readIpv6Only(), unansweredAddresses(status))).filter(isProblem);
     const advice = noIpv4 ? [`${noIpv4.what}.`, `To reach the mesh: ${noIpv4.next}.`] : firewallAdvice;
     const lines = [
