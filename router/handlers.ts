@@ -47,7 +47,7 @@ import { lostRingText } from "./status/ipam-text.ts";
 import { isConnected, peerKeyOf } from "./status/peer-lookup.ts";
 import { bridgeProblem } from "./status/readiness.ts";
 import type { RouterStatus } from "./status/router-status.ts";
-import { statusView } from "./status/status-view.ts";
+import { statusView, type WarningFacts, warningsView } from "./status/status-view.ts";
 import { awaitAnswer, traceView } from "./status/trace.ts";
 
 const dropsFreshMs = 1_000;
@@ -82,6 +82,15 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
   const now = () => context.clock.now();
   const dropCounts = new DropCounts();
   const kernelDrops = cached(dropsFreshMs, now, () => dropCounts.read());
+  const warningFacts = async (): Promise<WarningFacts> => ({
+    warnings: [
+      ...warningsOfKind("protection", context.kernel.protections.missing()),
+      ...parts.controllers.warnings(),
+      ...list.warnings(),
+      ...(await refusals()).map(({ text }) => ({ kind: "containers" as const, text })),
+    ],
+    longestStallMs: parts.longestStallMs(),
+  });
   const status = async (): Promise<StatusView> => {
     await context.datapath.refreshCounters();
     return statusView(drive.status(), {
@@ -94,17 +103,11 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       logFile: config.logFile ?? null,
       configuredRange: formatCidr(config.range),
       policy: policy.summary(),
-      warnings: [
-        ...warningsOfKind("protection", context.kernel.protections.missing()),
-        ...parts.controllers.warnings(),
-        ...list.warnings(),
-        ...(await refusals()).map(({ text }) => ({ kind: "containers" as const, text })),
-      ],
+      ...(await warningFacts()),
       sharedAddresses: parts.addresses.view(),
       uplinks: parts.uplinks.view(),
       features: await list.statusLines(),
       datapathStarts: parts.path.process.starts(),
-      longestStallMs: parts.longestStallMs(),
       kernelDrops: await kernelDrops(),
       floodFilter: await parts.path.floodFilter.view(),
       fastPath: (await parts.path.kernelPath.counters()) ?? null,
@@ -115,7 +118,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
     await assertOutsideOverlay(context, target);
   };
   const dialled = () => new Set(drive.status().mesh.targets);
-  const map = meshMapOf(parts, status);
+  const map = meshMapOf(parts, warningFacts);
   drive.on("describe", () => void map.describe());
   return {
     "GET /v1/version": () => ({ version, protocol: { min: protocolVersion, max: protocolVersion } }),
@@ -217,7 +220,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
   };
 }
 
-function meshMapOf(parts: HandlersParts, status: () => Promise<StatusView>): ReturnType<typeof meshMap> {
+function meshMapOf(parts: HandlersParts, warningFacts: () => Promise<WarningFacts>): ReturnType<typeof meshMap> {
   const { drive, context, features } = parts;
   const flows = cached(
     flowsFreshMs,
@@ -232,15 +235,18 @@ function meshMapOf(parts: HandlersParts, status: () => Promise<StatusView>): Ret
     overview: features.overview,
     directory: features.directory,
     protections: () => features.policy.protections(),
-    facts: async () => ({
-      fastPath: (await parts.path.kernelPath.counters()) ?? null,
-      ...(await status().then(({ router: { warnings, warningCounts } }) => ({ warnings, warningCounts }))),
-      ...(await features.ownReport()),
-      ...ownAddressOf(parts),
-      ready: (await features.ready()).ready,
-      published: features.published(),
-      flows: (await flows()) ?? [],
-    }),
+    facts: async () => {
+      await context.datapath.refreshCounters();
+      return {
+        fastPath: (await parts.path.kernelPath.counters()) ?? null,
+        ...warningsView(drive.status(), await warningFacts()),
+        ...(await features.ownReport()),
+        ...ownAddressOf(parts),
+        ready: (await features.ready()).ready,
+        published: features.published(),
+        flows: (await flows()) ?? [],
+      };
+    },
   });
 }
 

@@ -109,9 +109,21 @@ function lacksProxyLine({ state, outbound, through, isForwarded }: ConnectionSta
   return state === "established" && !outbound && through !== undefined && isLoopback(through) && !isForwarded;
 }
 
+export type WarningFacts = Pick<ShellFacts, "warnings" | "longestStallMs">;
+
+/** Returns only the warnings of the status. They are cheaper than the whole view, which reads the kernel's counters. */
+export function warningsView(
+  status: RouterStatus,
+  facts: WarningFacts,
+  otherMeshes: readonly OtherMeshView[] = otherMeshesView(status, namesIn(status)),
+): Pick<StatusView["router"], "warnings" | "warningCounts"> {
+  const warnings = warningsOf(status, facts, otherMeshes);
+  return { warnings: warnings.map(({ text }) => text), warningCounts: countByKind(warnings) };
+}
+
 function warningsOf(
   status: RouterStatus,
-  facts: ShellFacts,
+  facts: WarningFacts,
   otherMeshes: readonly OtherMeshView[],
 ): readonly Warning[] {
   const { mesh, ipam } = status;
@@ -162,7 +174,6 @@ function warningsOf(
 
 function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readonly OtherMeshView[]): RouterView {
   const { mesh } = status;
-  const warnings = warningsOf(status, facts, otherMeshes);
   return {
     version,
     protocol: { min: protocolVersion, max: protocolVersion },
@@ -189,8 +200,7 @@ function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readon
       ? `${mesh.fenced.reason}${mesh.fenced.addresses.length > 0 ? ` (seen at ${mesh.fenced.addresses.join(" and ")})` : ""}`
       : null,
     excluded: exclusionOf(status) ?? null,
-    warnings: warnings.map(({ text }) => text),
-    warningCounts: countByKind(warnings),
+    ...warningsView(status, facts, otherMeshes),
   };
 }
 
