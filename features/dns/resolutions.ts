@@ -52,6 +52,11 @@ interface Former extends Pick<Latest, "ttlSeconds" | "respondedAt"> {
 
 const keyOf = ({ name, address }: Resolution) => `${name} ${address}`;
 
+/** Whether a response had exactly these addresses, in this order. */
+function hasAddresses({ resolutions }: Latest, addresses: readonly Ip[]): boolean {
+  return resolutions.length === addresses.length && resolutions.every(({ address }, at) => address === addresses[at]);
+}
+
 export class Resolutions {
   /** The last time at which the size limit evicted an address that a program had probably still cached. */
   overflowedAt: Millis | undefined;
@@ -131,6 +136,11 @@ export class Resolutions {
 
   #replace(now: Millis, nameAndFamily: string, { name, addresses, ttlSeconds }: Resolved): boolean {
     const before = this.#latest.get(nameAndFamily);
+    // Most responses repeat the previous one.
+    if (before !== undefined && hasAddresses(before, addresses)) {
+      this.#setLatest(now, nameAndFamily, before.resolutions, ttlSeconds);
+      return false;
+    }
     const superseded = new Map(before?.resolutions.map((resolution) => [keyOf(resolution), resolution]));
     let hasOthers = false;
     const resolutions = addresses.map((address) => {
@@ -152,9 +162,13 @@ export class Resolutions {
         });
     }
     this.#latestCount += resolutions.length - (before?.resolutions.length ?? 0);
+    this.#setLatest(now, nameAndFamily, resolutions, ttlSeconds);
+    return hasOthers || superseded.size > 0;
+  }
+
+  #setLatest(now: Millis, nameAndFamily: string, resolutions: readonly Resolution[], ttlSeconds: number): void {
     this.#latest.delete(nameAndFamily);
     this.#latest.set(nameAndFamily, { resolutions, ttlSeconds: Math.min(ttlSeconds, ttlSecondsMax), respondedAt: now });
-    return hasOthers || superseded.size > 0;
   }
 
   /**
