@@ -18,6 +18,8 @@ const labsSlow = "test/lab/**/*.slow.test.ts";
 const labsAlone = "test/lab/**/*.alone.test.ts";
 /** Lab tests that run only in `./test/run --full`: soak tests and rarer setups. */
 const labsNightly = "test/lab/**/*.nightly.test.ts";
+/** Those nightly tests that run while no other test does. */
+const labsNightlyAlone = "test/lab/**/*.alone.nightly.test.ts";
 const isFull = process.env["WEAVE_TEST_FULL"] === "1";
 /** Unit tests that run only in `./test/run --slow`, because each takes many seconds. */
 const unitSlow = [
@@ -87,10 +89,18 @@ export default defineConfig({
           ...bundledLab,
           name: "lab-slow",
           include: isFull ? [labsSlow, labsNightly] : [labsSlow],
+          exclude: [labsNightlyAlone],
           ...workers(isFull ? 3 : 4),
         },
       },
-      { test: { ...bundledLab, name: "lab-alone", include: [labsAlone], fileParallelism: false } },
+      {
+        test: {
+          ...bundledLab,
+          name: "lab-alone",
+          include: isFull ? [labsAlone, labsNightlyAlone] : [labsAlone],
+          fileParallelism: false,
+        },
+      },
       // The installed package: `./test/run --package`.
       { test: { ...lab, name: "package", include: [packages], exclude, fileParallelism: false } },
       // A whole Kubernetes: `./test/run --kubernetes`.

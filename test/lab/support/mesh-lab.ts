@@ -93,7 +93,7 @@ export interface MeshLab {
 /** The command at the repository's root. */
 export const weave = join(installation, "weave");
 /** The `weave` that hosts run: the bundled one in vitest's lab projects (bundle.ts), and otherwise the clone's. */
-const launcher = process.env["WEAVE_TEST_LAUNCHER"] ?? weave;
+export const launcher = process.env["WEAVE_TEST_LAUNCHER"] ?? weave;
 /** A word of `weave lab up`: the kernel carries the packets between hosts, without encryption. */
 export const trustedUnderlay = "--flag=--fast-path=trusted=10.99.0.0/16";
 /** Long: another file's lab or a build may be using the processors. */

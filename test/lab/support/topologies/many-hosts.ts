@@ -1,0 +1,204 @@
+/**
+ * Many real routers on one switch, with a container each, and what they use of the machine. Hosts join as users' hosts
+ * do: with `weave join` and a token, so they find each other by discovery. `weave lab up` would start all of them at
+ * once, and give each one the addresses of all others.
+ *
+ * The benchmark runs older packages here too, so this file uses only long-standing commands and routes.
+ */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { WeaveClient } from "../../../../api/client.ts";
+import { netnsOfName } from "../../../../host/netns.ts";
+import { atMost } from "../../../../host/serialize.ts";
+import { atOnce } from "../../../../weave-cli/lab/at-once.ts";
+import { buildLab } from "../../../../weave-cli/lab/build.ts";
+import { labDown } from "../../../../weave-cli/lab/down.ts";
+import { labRun } from "../../../../weave-cli/lab/exec.ts";
+import { clientOf, processesOf } from "../../../../weave-cli/lab/host-process.ts";
+import { labKill } from "../../../../weave-cli/lab/power.ts";
+import { isAlive, killAndWait, type ProcessRecord, recordOf } from "../../../../weave-cli/lab/process.ts";
+import { hostNamed, hostsOf, type Lab } from "../../../../weave-cli/lab/state.ts";
+import { underlayInterface, unplug } from "../../../../weave-cli/lab/underlay.ts";
+import { powerOn } from "../../../../weave-cli/lab/virtual-host.ts";
+import { cpuNanosecondsOf, interfaceBytesOf, megabytesOf, writtenBytesOf } from "../../../bench/process-usage.ts";
+
+export const founder = "h1";
+
+/** What a host's router and datapath process have used. The traffic is that of the host's interface, with all headers. */
+export type Usage = Readonly<Record<"cpuMs" | "writtenBytes" | "receivedBytes" | "sentBytes", number>>;
+
+/** More concurrent joins would only share the same cores. */
+const joinsAtOnce = 3;
+const pingersAtOnce = 4;
+const waitMsMax = 300_000;
+
+export class ManyHosts implements AsyncDisposable {
+  /** All hosts, including those that have not joined yet. The founder is the first. */
+  readonly names: readonly string[];
+  readonly #lab: Lab;
+  readonly #signal: AbortSignal | undefined;
+  /** The address of each host's container. */
+  readonly #addresses = new Map<string, string>();
+  /** Cached, because each search reads all of /proc. */
+  readonly #datapaths = new Map<string, ProcessRecord>();
+  #token = "";
+
+  private constructor(lab: Lab, signal: AbortSignal | undefined) {
+    this.#lab = lab;
+    this.#signal = signal;
+    this.names = hostsOf(lab).map(({ name }) => name);
+  }
+
+  /** Powers on `hosts` hosts that run the command `weave`, and launches only the founder. */
+  static async found(name: string, hosts: number, weave: string, signal?: AbortSignal): Promise<ManyHosts> {
+    const launchers = Object.fromEntries(Array.from({ length: hosts }, (_, at) => [`h${at + 1}`, weave]));
+    const lab = await buildLab({ name, hosts, containers: 1, topology: "full", encrypt: true, launchers });
+    const mesh = new ManyHosts(lab, signal);
+    try {
+      await mesh.weave(founder, "launch");
+      await mesh.#attach(founder);
+      const invitation = await mesh.weave(founder, "invite", `--uses=${hosts}`, "--json");
+      mesh.#token = (JSON.parse(invitation) as { token: string }).token;
+      return mesh;
+    } catch (error) {
+      await labDown(name);
+      throw error;
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await labDown(this.#lab.name);
+  }
+
+  /** Runs a command on a host, and returns its output. @throws if it fails */
+  async weave(host: string, ...args: string[]): Promise<string> {
+    this.#signal?.throwIfAborted();
+    const request = { lab: this.#lab.name, member: host, command: "weave", args };
+    const { status, stdout, stderr } = await labRun(request, { timeoutMs: waitMsMax });
+    if (status !== 0) throw new Error(`weave ${args[0]} failed on ${host}: ${stderr}`);
+    return stdout;
+  }
+
+  client(host: string): WeaveClient {
+    return clientOf(hostNamed(this.#lab, host), waitMsMax);
+  }
+
+  /** Joins the hosts, a few at a time, and attaches their containers. */
+  async join(hosts: readonly string[]): Promise<void> {
+    const limited = atMost(joinsAtOnce);
+    await atOnce(hosts, (host) =>
+      limited(async () => {
+        await this.weave(host, "join", this.#token);
+        await this.#attach(host);
+      }),
+    );
+  }
+
+  /** Kills the router. Its supervisor starts another one. */
+  async crashRouter(host: string): Promise<void> {
+    await killAndWait([(await recordOf(this.routerPid(host))) ?? []].flat());
+  }
+
+  /** Pulls the cable first, because a host without power does not close its connections. */
+  async cutPower(host: string): Promise<void> {
+    await unplug(this.#lab, hostNamed(this.#lab, host));
+    await labKill(this.#lab.name, host, "host");
+  }
+
+  async boot(host: string): Promise<void> {
+    await powerOn(this.#lab, hostNamed(this.#lab, host));
+    await this.weave(host, "launch");
+    await this.#attach(host);
+  }
+
+  /** Waits until each of `hosts` reaches exactly `count` hosts, itself included, and has a connection to each. */
+  async awaitFullMesh(hosts: readonly string[], count: number): Promise<void> {
+    const deadline = performance.now() + waitMsMax;
+    for (const host of hosts)
+      for (;;) {
+        const problem = await this.#whyNotConnected(host, count).catch((error: Error) => error.message);
+        if (problem === undefined) break;
+        if (performance.now() > deadline) throw new Error(`${host} is not in a full mesh of ${count}: ${problem}`);
+        await sleep(500, undefined, { signal: this.#signal });
+      }
+  }
+
+  /** Pings once from each container of `sources` to each of `targets`. Returns the pairs without an answer within 5 s. */
+  async unansweredPings(sources: readonly string[], targets: readonly string[]): Promise<readonly string[]> {
+    const script = 'while [ $# -gt 0 ]; do ping -n -c1 -W5 "$2" >/dev/null || echo "$1"; shift 2; done';
+    const limited = atMost(pingersAtOnce);
+    const pingFrom = async (source: string) => {
+      const others = targets.flatMap((host) => (host === source ? [] : [host, this.#addresses.get(host) ?? ""]));
+      const args = ["-c", script, "sh", ...others];
+      const request = { lab: this.#lab.name, member: `${source}c1`, command: "sh", args };
+      const { status, stdout, stderr } = await labRun(request, { timeoutMs: 6_000 * targets.length + waitMsMax });
+      if (status !== 0) throw new Error(`cannot ping from ${source}: ${stderr}`);
+      return (stdout.match(/\S+/g) ?? []).map((target) => `${source} to ${target}`);
+    };
+    return (await Promise.all(sources.map((source) => limited(() => pingFrom(source))))).flat();
+  }
+
+  /** Starts a measurement. The returned function gives each host's usage since now; their processes must still run. */
+  async meter(hosts: readonly string[]): Promise<() => readonly Usage[]> {
+    const processes: (readonly number[])[] = [];
+    for (const host of hosts) processes.push(await this.#pidsOf(host));
+    const start = processes.map(usageOf);
+    return () => processes.map((pids, at) => growth(start[at] as Usage, usageOf(pids)));
+  }
+
+  /** The private memory of the host's router and datapath process. */
+  async megabytes(host: string): Promise<number> {
+    return megabytesOf(await this.#pidsOf(host), "Anonymous");
+  }
+
+  /** The names of the warnings and errors in the host's log, from all its launches. */
+  warnings(host: string): readonly string[] {
+    const log = readFileSync(join(hostNamed(this.#lab, host).folder, "log/router.log"), "utf8");
+    return Array.from(log.matchAll(/^\{"level":[456]0,.*"msg":"(.*)"\}$/gm), ([, name]) => name as string);
+  }
+
+  routerPid(host: string): number {
+    return Number(readFileSync(join(hostNamed(this.#lab, host).folder, "run/router.pid"), "utf8"));
+  }
+
+  async #pidsOf(host: string): Promise<readonly number[]> {
+    let datapath = this.#datapaths.get(host);
+    if (datapath === undefined || !(await isAlive(datapath)))
+      [datapath] = await processesOf(hostNamed(this.#lab, host), "datapath");
+    if (datapath === undefined) throw new Error(`${host} has no datapath process`);
+    this.#datapaths.set(host, datapath);
+    return [this.routerPid(host), datapath.pid];
+  }
+
+  async #attach(host: string): Promise<void> {
+    for (const { name, netns } of hostNamed(this.#lab, host).containers) {
+      const request = { container: netnsOfName(netns), names: [name] };
+      const { addresses } = await this.client(host).call("POST /v1/containers", request);
+      this.#addresses.set(host, addresses[0]?.split("/")[0] ?? "");
+    }
+  }
+
+  async #whyNotConnected(host: string, count: number): Promise<string | undefined> {
+    const { peers, connections, datapath } = await this.client(host).call("GET /v1/status");
+    const reached = peers.filter(({ reachable, stale }) => reachable && !stale).length;
+    const established = connections.filter(({ state }) => state === "established").length;
+    if (reached === count && established === count - 1 && datapath.peers.length >= count - 1) return undefined;
+    return `it reaches ${reached} hosts, with ${established} connections and ${datapath.peers.length} datapath peers`;
+  }
+}
+
+function usageOf(pids: readonly number[]): Usage {
+  const { received, sent } = interfaceBytesOf(pids[0] as number, underlayInterface);
+  const cpuMs = cpuNanosecondsOf(pids) / 1e6;
+  return { cpuMs, writtenBytes: writtenBytesOf(pids), receivedBytes: received, sentBytes: sent };
+}
+
+function growth(before: Usage, after: Usage): Usage {
+  return {
+    cpuMs: after.cpuMs - before.cpuMs,
+    writtenBytes: after.writtenBytes - before.writtenBytes,
+    receivedBytes: after.receivedBytes - before.receivedBytes,
+    sentBytes: after.sentBytes - before.sentBytes,
+  };
+}
