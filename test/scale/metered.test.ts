@@ -11,7 +11,7 @@ import { defaultConnectionLimit, type LargeMesh } from "./large-mesh.ts";
 
 const hosts = process.env["WEAVE_TEST_FULL"] === "1" ? 50 : 8;
 /** The metered host's control traffic in the minute after an event. It grows with the hosts that announce a link. */
-const budgetBytes = { reboot: 1_900 * hosts, joinThroughIt: 9_000 * hosts, join: 1_700 * hosts };
+const budgetBytes = { reboot: 13_000 + 250 * hosts, joinThroughIt: 45_000 + 3_500 * hosts, join: 12_000 + 300 * hosts };
 const limit = 4;
 const timeout = 3_600_000;
 const minuteMs: Millis = 60_000;
