@@ -1,5 +1,6 @@
 /** What the containers of one host cost another host, and what that host's delayed writes can lose. */
 import { expect, test } from "vitest";
+import { utf8Encode } from "../../base/bytes.ts";
 import { floatingOwner } from "../../ipam-crdt/ipam-types.ts";
 import { alike, runningFor } from "./by-hand.ts";
 import type { Host } from "./host.ts";
@@ -93,17 +94,6 @@ test(
 );
 
 test(
-  "a power cut loses no policy, and no container that came before it",
-  story((world, runner, bystander) => {
-    runner.run("job");
-    runner.site.use({ kind: "apply-policy", host: 0, policy: "db", to: "db", from: "nobody" });
-    world.run(1_000);
-    expect(relaunchAlone(world, bystander, cutPower)).toEqual(["job", "web"]);
-    expect(bystander.site.host.router?.values.get("policy/default/db")).toBeDefined();
-  }),
-);
-
-test(
   "a power cut loses nothing that the barrier has covered",
   story((world, runner, bystander) => {
     runner.run("job");
@@ -122,4 +112,17 @@ test("a power cut loses no floating address", () => {
   bystander.start();
   const [usage] = bystander.router?.machines.ipam.records?.at(`usage/${owner.identity.key}`) ?? [];
   expect(usage?.value).toMatchObject({ floating: [expect.any(Number)] });
+});
+
+// Without features, because their own writes after a new policy would store it too.
+test("a power cut loses no policy, and no container that came before it", () => {
+  const world = runningFor(35_000, alike(2));
+  const [admin, bystander] = world.hosts as readonly [Host, Host];
+  const names = [`${admin.identity.key}/endpoints/0`, "policy/default/db"] as const;
+  admin.request({ kind: "share", name: names[0], value: utf8Encode("[]") }, () => {});
+  admin.request({ kind: "share", name: names[1], value: utf8Encode('{"podSelector":{}}') }, () => {});
+  world.run(1_000);
+  cutPower(bystander);
+  bystander.start();
+  expect(names.filter((name) => bystander.router?.values.get(name) === undefined)).toEqual([]);
 });
