@@ -20,7 +20,7 @@
  * `agreementMs`: if its own state changes, that neighbour starts the exchange.
  *
  * Limits: a digest is answered up to round `roundsMax` (only a state with `refine` uses rounds beyond 2), at most
- * `asksMax` neighbours are asked about a channel at a time, and each neighbour's requests are rate-limited. A channel
+ * `asksMax` neighbours are asked about a channel at a time, and each neighbour's requests and answers are rate-limited. A channel
  * whose exchange is postponed is marked dirty and retried. A channel that differs while broadcasts arrive is also
  * checked again later, because most of the difference is in flight. See Demers et al., "Epidemic algorithms" (1987).
  */
@@ -29,7 +29,7 @@ import { bytesEqual, utf8Encode } from "../base/bytes.ts";
 import { Pacing } from "../base/pacing.ts";
 import { randomFraction, shuffled } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
-import { signatureCost } from "./budgets.ts";
+import { Budgets, rates, signatureCost } from "./budgets.ts";
 import type { StateChannel } from "./channel.ts";
 import { digestHash } from "./channel.ts";
 import type { Relay } from "./relay.ts";
@@ -85,6 +85,11 @@ export class AntiEntropy {
   readonly #channels: ReadonlyMap<string, StateChannel>;
   /** The neighbours for which the exchange of at least one channel was postponed. */
   readonly #dirty = new Set<Neighbour>();
+  /**
+   * By neighbour and channel. A tiny digest can ask for a whole state, and the connection reports its backlog too late
+   * to stop a burst of them. A reconnection does not refill this budget.
+   */
+  readonly #answers = new Budgets<string>();
   #roundAt: Millis = never;
   #retryAt: Millis = never;
   /** When to check again a difference that was probably a broadcast in flight. */
@@ -289,8 +294,10 @@ export class AntiEntropy {
 
   /** Sends the payloads that the sender of `digest` lacks. Any beyond the limit follow in another exchange. */
   #answer(now: Millis, neighbour: Neighbour, channel: StateChannel, digest: Uint8Array): void {
-    const payloads = neighbour.slow ? [] : channel.state.diff(digest);
-    if (neighbour.slow) this.#putOff(now, neighbour, channel);
+    const payer = `${neighbour.peer} ${channel.name}`;
+    const mustWait = neighbour.slow || this.#answers.isExceeded(now, payer);
+    const payloads = mustWait ? [] : channel.state.diff(digest);
+    if (mustWait) this.#putOff(now, neighbour, channel);
     const sent: Uint8Array[] = [];
     let bytes = 0;
     for (const payload of payloads) {
@@ -301,6 +308,7 @@ export class AntiEntropy {
         break;
       }
       sent.push(payload);
+      this.#answers.charge(now, payer, payload.length, rates.answers);
     }
     const count = Math.max(sent.length, 1);
     for (let i = 0; i < count; i++) {

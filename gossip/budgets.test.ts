@@ -8,11 +8,12 @@ import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { rates, signatureCost } from "./budgets.ts";
 import { Gossip } from "./gossip.ts";
 import { type GossipOutput, gossipDefaults } from "./gossip-types.ts";
+import { RecordDigest } from "./record-digest.ts";
 import { contentOf, SharedValues, valuesDomain } from "./shared-values.ts";
 import { encodeRecords, signRecord } from "./signed-record.ts";
 import { identityOfIndex } from "./testing/neighbours.ts";
 import { signUnicast } from "./unicast.ts";
-import { encodeBroadcast, encodeBroadcastFrame, encodeUnicastFrame } from "./wire.ts";
+import { encodeBroadcast, encodeBroadcastFrame, encodeExchange, encodeUnicastFrame } from "./wire.ts";
 
 const [hostile, honest, admin, relayId, farId] = [1, 2, 3, 4, 5].map(identityOfIndex) as [
   Identity,
@@ -62,6 +63,15 @@ class Router {
 
   receive(from: Identity, bytes: Uint8Array): void {
     for (const output of this.#gossip.step(0, { kind: "received", from: from.key, bytes })) this.#take(output);
+  }
+
+  /** Returns the bytes with which the router answers digests that ask for all values, on a new connection. */
+  answerBytes(from: Identity, digests: number, now = 0): number {
+    this.#gossip.step(now, { kind: "neighbour-up", peer: from.key });
+    const bytes = encodeExchange({ kind: "digest", channel: "values", digest: new RecordDigest().sums(), round: 4 });
+    return Array.from({ length: digests }, () => this.#gossip.step(now, { kind: "received", from: from.key, bytes }))
+      .flat()
+      .reduce((sum, output) => sum + (output.kind === "send" ? output.bytes.length : 0), 0);
   }
 
   #take(output: GossipOutput): void {
@@ -200,4 +210,14 @@ test("small malformed records use up the budget of their sender, but not of its 
   for (let round = 0; round < 8; round++) relay.receive(hostile, broadcast("values", payload));
   expect(relay.charged.get(hostile.key)).toBeGreaterThan(rates.neighbour.burst);
   expect(far.charged.get(relayId.key)).toBeLessThan(rates.neighbour.burst / 2);
+});
+
+test("tiny digests make a router send only a few copies of its state, even after a reconnection", () => {
+  const router = new Router(farId);
+  for (let page = 1; page <= 10; page++) router.receive(hostile, shared(hostile, page, large, String(page)));
+  const stateBytes = 10 * large.length;
+  expect(router.answerBytes(hostile, 40)).toBeLessThan(rates.answers.burst + 2 * stateBytes);
+  expect(router.answerBytes(hostile, 40)).toBeLessThan(large.length);
+  expect(router.answerBytes(honest, 1)).toBeGreaterThan(stateBytes);
+  expect(router.answerBytes(hostile, 1, 1_000)).toBeGreaterThan(stateBytes);
 });

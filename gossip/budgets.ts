@@ -21,6 +21,8 @@ export const rates = {
   smallAuthor: { burst: 16 * miB, perSecond: 128 * kiB },
   /** The unicasts from one source to one destination. */
   unicasts: { burst: 32 * miB, perSecond: miB },
+  /** The records of one channel that a router sends in answer to one neighbour's digests. */
+  answers: { burst: 8 * miB, perSecond: miB },
   /** What a router forwards for one neighbour although no author pays for it. */
   unverified: { burst: 4 * miB, perSecond: 256 * kiB },
   /** The same for all neighbours together. It is so low that a relay cannot exceed `neighbour` at the next router. */
