@@ -52,7 +52,7 @@ export function hostsView(
       ...(works ? measured : { path: connected ? withoutPath(status, key, measured) : "down", ...unmeasured }),
       encrypted: works ? status.datapath.encrypted && peer?.path.kind !== "fast" : null,
       connected,
-      address: said?.address ? formatIpv4(said.address) : null,
+      address: verifiedAddressOf(status, key, said),
       exposed: said?.exposed ?? null,
       ready: said?.ready ?? null,
       version: shownVersion(said?.version),
@@ -60,6 +60,12 @@ export function hostsView(
       dependents: dependentsOf(key),
     };
   });
+}
+
+/** Returns the address that a host reports, unless the ring says that it belongs to another host or to none. */
+function verifiedAddressOf({ ipam }: RouterStatus, host: PeerKey, said: Description | undefined): string | null {
+  const address = said?.address ? formatIpv4(said.address) : null;
+  return address !== null && ipam.addressOwners?.isOwner(host, address) ? address : null;
 }
 
 /**
