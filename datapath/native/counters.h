@@ -59,6 +59,8 @@ namespace weave {
   count(dropForged)                                                                                                    \
   /* The frame belongs to a network that its sender or receiver is not admitted to. */                                 \
   count(dropConfined)                                                                                                  \
+  /* A confined host's frame would add to a table of the kernel that is nearly full. */                                \
+  count(dropTableFull)                                                                                                 \
   /* The frame's destination is behind our own bridge. */                                                              \
   count(dropLocal)                                                                                                     \
   /* The frame belongs to a network that this host does not have. */                                                   \

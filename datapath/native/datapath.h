@@ -40,6 +40,7 @@
 #include "receiving/delivery.h"
 #include "receiving/loss_recovery.h"
 #include "receiving/receiver.h"
+#include "receiving/shared_tables.h"
 #include "sending/datagram_sender.h"
 #include "sending/forwarder.h"
 #include "sending/sender.h"
@@ -123,7 +124,8 @@ class Datapath {
   Networks networks{events, taps, macs, multicast};
   Solicitations solicitations{now};
   Forwarder forwarder{counters, peers, ownership, taps, sender, flooder, macs, multicast, solicitations};
-  Delivery delivery{now, counters, peers, ownership, taps, macs, multicast, solicitations};
+  SharedTables sharedTables{now};
+  Delivery delivery{now, counters, peers, ownership, taps, macs, multicast, solicitations, sharedTables};
   LossRecovery recovery{now, counters, peers, delivery};
   Assembler assembler{now, counters, taps, delivery, recovery};
   Relay relay{now, counters, peers, datagrams, hops};

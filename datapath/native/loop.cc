@@ -34,6 +34,7 @@ std::string Datapath::open() {
   if (problem.empty()) problem = networks.open(options.socket + ".taps");
   if (!problem.empty()) return problem;
   if (options.fastPath) fastPaths.open();
+  sharedTables.open("/proc");
   wakeup_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
   if (wakeup_ < 0) return std::string("eventfd: ") + strerror(errno);
   const bool isWatching = poller.add(wakeup_, Poller::Kind::commands) && poller.add(udp.descriptor(), Poller::Kind::udp) &&

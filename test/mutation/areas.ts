@@ -338,6 +338,7 @@ export const areas: Readonly<Record<string, Area>> = {
     tests: [
       "datapath/native/sessions/sessions.access.test.ts",
       "datapath/native/receiving/receiving.access.test.ts",
+      "datapath/native/receiving/shared-tables.access.test.ts",
       "datapath/native/sending/sending.access.test.ts",
     ],
     runsInChild: true,

@@ -32,7 +32,7 @@ const underlay: UnderlayFacts = {
 const tailscale = { name: "tailscale0", mtu: 1_280, isTunnel: true };
 const resources: ResourceFacts = {
   memoryAvailableBytes: 4e9,
-  connections: { tracked: 800, max: 1_000 },
+  connections: { tracked: 700, max: 1_000 },
   running: false,
 };
 const directory: StateFacts = {

@@ -32,7 +32,8 @@ function memory({ memoryAvailableBytes, running }: ResourceFacts): Finding {
 function connectionTable({ connections: { tracked, max } }: ResourceFacts): readonly Finding[] {
   if (max === 0) return [];
   const what = `the kernel tracks ${tracked} of at most ${max} connections`;
-  if (tracked < 0.9 * max) return [ok("conntrack", what)];
+  if (tracked < 0.75 * max) return [ok("conntrack", what)];
   const next = `sysctl -w net.netfilter.nf_conntrack_max=${2 * max}, and the same in /etc/sysctl.d`;
-  return [(tracked < 0.99 * max ? warn : fail)("conntrack", what, "with a full table it drops new connections", next)];
+  const matters = "with a full table it drops new connections, and weave limits those of confined hosts from 75%";
+  return [(tracked < 0.99 * max ? warn : fail)("conntrack", what, matters, next)];
 }

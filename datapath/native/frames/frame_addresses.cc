@@ -24,6 +24,7 @@ bool readIpv4(const AddressRange &range, const uint8_t *packet, size_t length, F
   if (length < ipv4Bytes) return false;
   found.source = range.ofIpv4(load32(packet + 12));
   if (found.source == 0) found.outsideSource = load32(packet + 12);
+  found.isFragment = (load16(packet + 6) & 0x3fff) != 0;
   const uint32_t destination = load32(packet + 16);
   // Record no destination for multicast, or for the broadcast address of the whole range. The broadcast address of a
   // smaller subnet counts as unicast, because it may also be a container's address.
@@ -88,13 +89,12 @@ bool readIpv6(const AddressRange &range, const uint8_t *packet, size_t length, F
   }
   uint8_t next = packet[6];
   size_t at = ipv6Bytes;
-  bool isFragment = false;
   for (unsigned headers = 0; isExtension(next); headers++) {
     if (headers >= extensionHeadersMax || at + 8 > length) return false;
     const uint8_t *header = packet + at;
     if (next == IPPROTO_FRAGMENT) {
+      found.isFragment = true;
       if ((load16(header + 2) & 0xfff8) != 0) return true;
-      isFragment = true;
     }
     at += next == IPPROTO_FRAGMENT ? 8 : next == IPPROTO_AH ? (header[1] + 2) * 4 : (header[1] + 1) * 8;
     next = header[0];
@@ -102,7 +102,7 @@ bool readIpv6(const AddressRange &range, const uint8_t *packet, size_t length, F
   if (next != IPPROTO_ICMPV6) return true;
   if (at >= length) return false;
   if (packet[at] < routerSolicitation || packet[at] > redirect) return true;
-  return !isFragment && readDiscovery(range, packet + at, length - at, found);
+  return !found.isFragment && readDiscovery(range, packet + at, length - at, found);
 }
 
 }  // namespace

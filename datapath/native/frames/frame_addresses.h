@@ -59,6 +59,8 @@ struct FrameAddresses {
   uint32_t outsideDestination = 0;
   // True if the destination MAC or the destination IP address is unicast.
   bool isUnicast = false;
+  // True if the frame holds a fragment of an IP packet.
+  bool isFragment = false;
   // True if the frame maps an address of the range to a MAC other than the MAC that is derived from that address.
   bool claimsOtherMac = false;
 };

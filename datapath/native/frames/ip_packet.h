@@ -1,5 +1,6 @@
-// Reads the header fields that decide whether a confined host may send a packet from a public address
-// (features/sources/README.md#public-sources-of-a-confined-host). Other hosts' frames never reach this code.
+// Reads the header fields that decide whether a confined host may send a packet: from a public address
+// (features/sources/README.md#public-sources-of-a-confined-host), or for a new connection (receiving/shared_tables.h).
+// Other hosts' frames never reach this code.
 #pragma once
 #include <netinet/in.h>
 
@@ -21,6 +22,13 @@ struct ServerPort {
 // An IPv4 or IPv6 packet, of which the first `length` bytes are available.
 class IpPacket {
  public:
+  struct Transport {
+    uint8_t protocol;
+    bool isFragment;
+    // At least 8 bytes. Null in a fragment other than the first.
+    const uint8_t *header;
+  };
+
   IpPacket(bool isIpv6, const uint8_t *bytes, size_t length) : isIpv6_(isIpv6), bytes_(bytes), length_(length) {}
 
   // Whether the source is a global IPv6 address (2000::/3) or stands for an IPv4 one (NAT64, 64:ff9b::/32). This method
@@ -46,17 +54,7 @@ class IpPacket {
     return ServerPort{inner->protocol, load16(inner->header)};
   }
 
- private:
-  struct Transport {
-    uint8_t protocol;
-    bool isFragment;
-    // At least 8 bytes. Null in a fragment other than the first.
-    const uint8_t *header;
-  };
-
-  const uint8_t *source() const { return bytes_ + (isIpv6_ ? 8 : 12); }
-  const uint8_t *destination() const { return bytes_ + (isIpv6_ ? 24 : 16); }
-
+  // Returns nothing if the headers are incomplete.
   std::optional<Transport> transport() const {
     if (!isIpv6_) {
       if (length_ < ipv4Bytes) return {};
@@ -69,6 +67,10 @@ class IpPacket {
     if (bytes_[6] != IPPROTO_FRAGMENT) return transportAt(ipv6Bytes, bytes_[6], false, 0);
     return transportAt(ipv6Bytes + 8, bytes_[ipv6Bytes], true, load16(bytes_ + ipv6Bytes + 2) >> 3);
   }
+
+ private:
+  const uint8_t *source() const { return bytes_ + (isIpv6_ ? 8 : 12); }
+  const uint8_t *destination() const { return bytes_ + (isIpv6_ ? 24 : 16); }
 
   std::optional<Transport> transportAt(size_t at, uint8_t protocol, bool isFragment, unsigned fragmentOffset) const {
     if (fragmentOffset != 0) return Transport{protocol, true, nullptr};

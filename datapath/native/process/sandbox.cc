@@ -39,7 +39,7 @@ constexpr unsigned ownArchitecture = AUDIT_ARCH_AARCH64;
 const unsigned allowed[] = {
     // I/O on descriptors that are open already.
     __NR_read, __NR_write, __NR_readv, __NR_writev, __NR_sendto, __NR_recvfrom, __NR_sendmsg, __NR_recvmsg, __NR_recvmmsg,
-    __NR_accept4, __NR_close, __NR_ppoll, __NR_epoll_ctl,
+    __NR_pread64, __NR_accept4, __NR_close, __NR_ppoll, __NR_epoll_ctl,
 #if defined(__x86_64__)
     __NR_epoll_wait,
 #else

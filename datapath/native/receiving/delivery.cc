@@ -10,6 +10,7 @@
 #include "../tables/ownership.h"
 #include "../tables/peers.h"
 #include "run.h"
+#include "shared_tables.h"
 
 namespace weave {
 namespace {
@@ -62,6 +63,7 @@ void Delivery::deliver(Peer &source, uint32_t floodedBy, uint16_t network, uint8
     solicitations_.answered(network, addresses.advertised != 0 ? addresses.advertised : addresses.source, frame);
   }
   if (isGroupMac(loadMac(frame)) && !multicast_.admits(network, frame, bytes)) return;
+  if (!fitsTables(payer, network, offload, frame, bytes, bytes)) return counters_.drop(Counter::dropTableFull, payer.drops);
   // A UDP frame may be coalesced with others of its flow. `Coalescer` then derives the offload header when it writes.
   const bool mayJoin = stays && taps_.hasUso() && offload.needsChecksum && offload.kind == offloadNone;
   if (mayJoin && coalescer_.add(network, frame, bytes)) return noteDelivered(source, network, frame, bytes);
@@ -81,7 +83,8 @@ bool Delivery::deliverRun(Run &run) {
                        isKnownBody(run.body()) && loadOffload(run.body(), &offload) &&
                        (offload.kind != offloadUdp || taps_.hasUso()) && !isGroupMac(loadMac(frame)) &&
                        isOwnData(source, run.network(), frame, run.inRow() - bodyHeaderBytes) &&
-                       deriveVnet(offload, frame, run.inRow() - bodyHeaderBytes, bytes, &vnet);
+                       deriveVnet(offload, frame, run.inRow() - bodyHeaderBytes, bytes, &vnet) &&
+                       fitsTables(source, run.network(), offload, frame, run.inRow() - bodyHeaderBytes, bytes);
   if (!isPlain) return false;
   if (!isTcp(offload)) coalescer_.flush();
   noteDelivered(source, run.network(), frame, bytes);
@@ -91,6 +94,7 @@ bool Delivery::deliverRun(Run &run) {
 
 void Delivery::deliverPart(Peer &source, uint16_t network, const Offload &offload, uint8_t *frame, size_t bytes) {
   if (!isOwnData(source, network, frame, bytes)) return counters_.drop(Counter::dropForged, source.drops);
+  if (!fitsTables(source, network, offload, frame, bytes, bytes)) return counters_.drop(Counter::dropTableFull, source.drops);
   write(source, network, offload, frame, bytes);
 }
 
@@ -145,6 +149,17 @@ bool Delivery::isOwnData(Peer &source, uint16_t network, const uint8_t *frame, s
 // Counts the frame's source MAC against the quota of a confined sender. Returns false if the quota is used up.
 bool Delivery::admitsMac(Peer &sender, uint16_t network, const uint8_t *frame) const {
   return !sender.networks.has_value() || sender.macQuota.admits(macIn(network, loadMac(frame + 6)), now_);
+}
+
+// Whether the kernel's shared tables have room for what a confined sender's frame may add. This must be the last check,
+// because `Ipv6Fragments` assumes that the kernel gets each fragment that it has counted. For the same reason a
+// fragment may not ask for an offload, which would fail later.
+bool Delivery::fitsTables(Peer &sender, uint16_t network, const Offload &offload, const uint8_t *frame, size_t available,
+                          size_t bytes) {
+  if (!sender.networks.has_value()) return true;
+  const FrameAddresses addresses = readAddresses(ownership_.range, frame, available);
+  if (addresses.isFragment && offload.needsChecksum) return false;
+  return sharedTables_.admits(sender.tableUsages, network, addresses, frame, available, bytes);
 }
 
 // Whether a confined host, which an admin has limited to some networks, sent a frame that it must not: in a network

@@ -19,6 +19,7 @@ class MacLearning;
 class Multicast;
 class Peers;
 class Run;
+class SharedTables;
 class Solicitations;
 class Taps;
 struct Ownership;
@@ -27,9 +28,9 @@ struct Peer;
 class Delivery {
  public:
   Delivery(const Micros &now, Counters &counters, const Peers &peers, const Ownership &ownership, Taps &taps, MacLearning &macs,
-           Multicast &multicast, Solicitations &solicitations)
+           Multicast &multicast, Solicitations &solicitations, SharedTables &sharedTables)
       : now_(now), counters_(counters), peers_(peers), ownership_(ownership), taps_(taps), macs_(macs), multicast_(multicast),
-        solicitations_(solicitations) {}
+        solicitations_(solicitations), sharedTables_(sharedTables) {}
 
   // Checks a complete frame and writes it to the TAP device. `body` is the body header, then the frame (wire.h).
   // `floodedBy` is the short id of the neighbour that sent us a flood, or 0 for unicast. `stays` is true if `body`
@@ -59,6 +60,7 @@ class Delivery {
 
   bool isOwnData(Peer &source, uint16_t network, const uint8_t *frame, size_t available) const;
   bool admitsMac(Peer &sender, uint16_t network, const uint8_t *frame) const;
+  bool fitsTables(Peer &sender, uint16_t network, const Offload &offload, const uint8_t *frame, size_t available, size_t bytes);
   bool hasOthersBridge(const Peer &source, const uint8_t *frame) const;
   bool exceedsConfinement(const Peer &source, uint16_t network, const FrameAddresses &addresses) const;
   bool posesAsPublic(const Peer &sender, const FrameAddresses &addresses, const uint8_t *frame, size_t available) const;
@@ -77,6 +79,7 @@ class Delivery {
   MacLearning &macs_;
   Multicast &multicast_;
   Solicitations &solicitations_;
+  SharedTables &sharedTables_;
   // The frames that failed the ownership check and wait for a newer table, oldest first.
   std::deque<HeldFrame> held_;
   Coalescer coalescer_{taps_};

@@ -22,6 +22,7 @@
 #include "../sessions/window.h"
 #include "host_key.h"
 #include "mac_quota.h"
+#include "table_usage.h"
 
 namespace weave {
 
@@ -239,6 +240,7 @@ struct Peer {
   uint32_t forged = 0;
   Micros forgedAt = 0;
   MacQuota macQuota;
+  TableUsages tableUsages;
 
   // --- For reports
   PeerTraffic traffic;

@@ -9,6 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <fstream>
 #include <iostream>
 
 #include <nlohmann/json.hpp>
@@ -75,6 +76,10 @@ class Trial {
       if (write(bridges_.at(step.at("network")), frame.data(), frame.size()) < 0) abort();
       datapath_.poller.wait(0, datapath_.taps.queues());
       datapath_.drainTap();
+    } else if (kind == "proc") {
+      datapath_.sharedTables.open(step.at("directory"));
+    } else if (kind == "file") {
+      std::ofstream(step.at("path").get<std::string>()) << step.at("text").get<std::string>();
     } else if (kind == "wait") {
       datapath_.now += step.at("ms").get<Micros>() * 1_ms;
       datapath_.recovery.recoverDue();

@@ -11,8 +11,9 @@ import { stopPings } from "../support/traffic/ping-stream.ts";
 
 const [home, office] = ["h1", "h2"];
 const attackers = { container: "h3", signatures: "h4", flood: "h5" };
-const lab = containerLab({ hosts: 5, bare: {} });
+const lab = containerLab({ hosts: 6, bare: {} });
 const program = fileURLToPath(new URL("../support/attacks/budget-program.ts", import.meta.url));
+const fragmentsProgram = fileURLToPath(new URL("../support/attacks/first-fragments.py", import.meta.url));
 const { sh } = lab;
 /** One query, with the timeout of glibc's resolver and without a retry. */
 const lookUp = (from: string) => `nsenter --net=${from} dig +short +time=5 +tries=1 @169.254.67.83 db`;
@@ -57,4 +58,21 @@ test.for(Object.entries(attackers))("a private network loses nothing during the 
     await query.stop();
     expect(new Set(query.stdout().split("\n").slice(0, -1))).toEqual(new Set([db]));
   }
+});
+
+test("a confined host's fragments leave room for those of a private network", async () => {
+  const attacker = "h6";
+  await join(attacker, "--network weave");
+  const target = /inet ([\d.]+)/.exec(await sh(home, "ip -4 address show weave"))?.[1] ?? "";
+  // As with a policy, the host now reassembles the datagrams that it bridges.
+  await sh(home, "sysctl -qw net.bridge.bridge-nf-call-iptables=1");
+  await lab.settled(home, attacker);
+  await sh(attacker, `ping -c1 -W2 ${target} || true`);
+  const memoryOfFragments = async () => Number(/FRAG:.* (\d+)/.exec(await sh(home, "cat /proc/net/sockstat"))?.[1]);
+  const limit = Number(await sh(home, "sysctl -n net.ipv4.ipfrag_high_thresh"));
+  const flood = () => sh(attacker, `python3 ${fragmentsProgram} ${target} 3000`);
+  await until(() => flood().then(async () => (await memoryOfFragments()) > 0.7 * limit), { what: "the flood" });
+  await flood();
+  await sh(office, `nsenter --net=${paths.site} ping -c1 -w10 -s 30000 ${db}`);
+  expect(await memoryOfFragments()).toBeLessThan(0.95 * limit);
 });
