@@ -91,7 +91,7 @@ export class NetlinkSocket {
    * @param isWanted selects the messages to keep, where the kernel has no filter
    * @throws HOST_NAMESPACE_INVALID
    */
-  async list(question: Buffer, netns?: string, isWanted = (_: Message) => true): Promise<Answer> {
+  async list(question: Buffer, netns?: string, isWanted: (message: Message) => boolean = () => true): Promise<Answer> {
     for (let tries = 0; tries < triesMax; tries++) {
       const messages: Message[] = [];
       const keep: Visitor<Message> = (slice) => pushAll(messages, slice.filter(isWanted));

@@ -25,12 +25,12 @@ function launch() {
   return {
     cluster,
     stale,
-    async enforce(write = nothing, rows: readonly EndpointRow[] = []) {
+    enforce: async (write = nothing, rows: readonly EndpointRow[] = []) => {
       const compiled = compiler.compile(cluster);
       await stale.follow(cluster, rows, compiled, write);
       return compiled;
     },
-    async take(check = nothing) {
+    take: async (check = nothing) => {
       let taken: readonly string[] = [];
       await stale.take(nothing, (addresses) => {
         taken = [...addresses];
