@@ -81,3 +81,23 @@ test.each([
   const connection: Connection = { from: { kind: "host", host: home }, to, protocol: "icmp", port: undefined };
   expect(decide(snapshot, connection)).toMatchObject({ reason });
 });
+
+test("without a host's facts, its IPv6 address on the mesh is not taken for granted", () => {
+  const held = (host: PeerKey) => ({ host, network: 0, address: host === home ? "fd77::1" : "fd77::2" });
+  const snapshot = base.with(meshState, {
+    ...mesh,
+    ranges: ["fd77::/48" as Prefix],
+    hostAddressAt: (address) => [held(home), held(office)].find((own) => own.address === address),
+    addressesOf: (host) => [held(host)],
+  });
+  const connection: Connection = {
+    from: { kind: "host", host: office },
+    to: "fd77::1",
+    protocol: "icmp",
+    port: undefined,
+  };
+  expect(decide(snapshot, connection)).toMatchObject({
+    verdict: "unknown",
+    sentence: expect.stringMatching(/office .* its addresses/),
+  });
+});

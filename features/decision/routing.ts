@@ -295,8 +295,11 @@ function bridgeSource(snapshot: Snapshot, host: Host, network: number, destinati
   const mesh = snapshot.get(meshState);
   const route = routeTo(snapshot, host.key, destination);
   if (route?.interface === bridgeOf(network) && route.source !== undefined) return route.source;
+  const lacksFacts = snapshot.facts(host.key, interfaceFacts) === undefined;
+  // The directory lists an IPv6 address for every host, but only an exposed host has it on its bridge.
+  if (lacksFacts && familyOf(destination) === "IPv6") return missingFacts(host, "its addresses");
   // The packet is for a gateway, or the host's facts are missing.
-  const isGuessed = holderOf(mesh, destination) === undefined || snapshot.facts(host.key, interfaceFacts) === undefined;
+  const isGuessed = holderOf(mesh, destination) === undefined || lacksFacts;
   const held = mesh.addressesOf(host.key).flatMap((own) => (own.network === network ? own.address : []));
   const source = isGuessed ? ofFamily(held, destination) : undefined;
   if (source !== undefined) return source;
