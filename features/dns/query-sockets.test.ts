@@ -50,7 +50,7 @@ test("a datagram behind a response is not taken for the response to the next que
 
 test("simultaneous queries have ports of their own, and leave two sockets open until the end", async () => {
   const { ask, clients, counts, sockets } = await setUp((query) => [query]);
-  const queries = [..."abcde"];
+  const queries = ["a", "b", "c", "d", "e"];
   expect(await Promise.all(queries.map((query) => ask(query)))).toEqual(queries);
   expect(new Set(clients.map(({ port }) => port)).size).toBe(5);
   await vi.waitFor(() => expect(counts).toEqual({ opened: 5, closed: 3 }));
