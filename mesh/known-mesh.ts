@@ -72,6 +72,8 @@ export class KnownMesh {
   #routes: Routes;
   #view: TopologyView;
   #reachable: readonly PeerRecord[] | undefined;
+  /** Caches the results of `reachesWithoutConfined` until the routes change. */
+  #reachedWithoutConfined: ReadonlySet<PeerKey> | undefined;
   #changed = true;
   /** The patch for our record that awaits publication. */
   #ownPatch: RecordPatch | undefined;
@@ -173,9 +175,19 @@ export class KnownMesh {
     return this.#deps.isConfined?.(peer) === true;
   }
 
-  /** Whether the peer is reachable and chooses its own neighbours, so that this host should not dial it. */
+  /** Whether a path leads to the peer on which no confined host could withhold gossip or handshakes. */
+  reachesWithoutConfined(peer: PeerKey): boolean {
+    this.#reachedWithoutConfined ??= this.#graph.reachedWithoutAvoided(this.#self);
+    return this.#reachedWithoutConfined.has(peer);
+  }
+
+  /**
+   * Whether the peer chooses its own neighbours, so that this host should not dial it. A peer to which only confined
+   * hosts lead is still dialled, because all other hosts may be behind NATs, where it cannot dial them.
+   */
   isSelective(peer: PeerKey): boolean {
-    return this.reaches(peer) && isSelective(this.#limitOf(peer), this.#connectionLimit, this.#routes.reached);
+    const hasLowLimit = isSelective(this.#limitOf(peer), this.#connectionLimit, this.#routes.reached);
+    return hasLowLimit && this.reachesWithoutConfined(peer);
   }
 
   /** Whether the peer is reachable and has a higher connection limit than this host. */
@@ -392,6 +404,7 @@ export class KnownMesh {
     this.#keepAnswering(now, routes);
     this.#routes = routes;
     this.#reachable = undefined;
+    this.#reachedWithoutConfined = undefined;
     for (const peer of this.topology.collect(now, (peer) => routes.reaches(peer))) {
       this.#graph.remove(peer);
       this.#deps.emit(event("info", "peer-collected", { peer }));

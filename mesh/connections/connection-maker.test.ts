@@ -12,7 +12,7 @@ import { defaultHandshakeLimits, HandshakeLimit, sourcesMax } from "./handshake-
 const refused: ConnectionEnd = { code: "unreachable", message: "refused", byRemote: false };
 
 function makerOf(located: readonly Endpoint[] = [], reaches = () => false, degreeOf = () => 0): ConnectionMaker {
-  const known = { locate: () => located, wasLinked: () => false, isSelective: () => false, degreeOf, reaches };
+  const known = { locate: () => located, wasLinked: () => false, reachesWithoutConfined: reaches, degreeOf, reaches };
   const deps = { random: seededRandom(1), known };
   return new ConnectionMaker(deps, { self: keyOf(0), defaultPort: 6783, discovery: true });
 }

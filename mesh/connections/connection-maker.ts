@@ -73,8 +73,8 @@ export interface PeerLocator {
   reaches(peer: PeerKey): boolean;
   /** The number of links in the peer's topology record. */
   degreeOf(peer: PeerKey): number;
-  /** Whether the peer is reachable and chooses its own neighbours. */
-  isSelective(peer: PeerKey): boolean;
+  /** Whether a route to the peer passes no confined host. */
+  reachesWithoutConfined(peer: PeerKey): boolean;
 }
 
 export class ConnectionMaker {
@@ -447,11 +447,13 @@ export class ConnectionMaker {
   }
 
   /**
-   * Whether the destination is a target whose host is selective, and has had no room for this host. It is not dialled
-   * while that host is reachable, because all hosts that joined through it have it as a target.
+   * Whether the destination is a target that had no room for this host, and is reachable through other hosts. It is not
+   * dialled meanwhile, because it would pay for the retries of all hosts that joined through it. Discovery still dials
+   * it if this host needs it as a neighbour.
    */
-  wasTurnedAway({ target, peer, refusals }: Destination): boolean {
-    return target !== undefined && peer !== undefined && refusals > 0 && this.#known.isSelective(peer);
+  wasTurnedAway({ target, peer, refusals, lastEnd }: Destination): boolean {
+    if (!this.#discovery || target === undefined || peer === undefined) return false;
+    return refusals > 0 && isPeerFull(lastEnd) && this.#known.reachesWithoutConfined(peer);
   }
 
   #attempt(now: Millis, due: Destination): MakerOutput | undefined {

@@ -78,7 +78,7 @@ describe("dials to peers that never answered", () => {
         known: {
           locate: (peer) => [{ host: `10.9.${peers.indexOf(peer) >> 8}.${peers.indexOf(peer) & 255}`, port: 6783 }],
           wasLinked: (peer) => answers.has(peer),
-          isSelective: () => false,
+          reachesWithoutConfined: () => true,
           reaches: () => true,
           degreeOf: () => 0,
         },

@@ -109,6 +109,16 @@ export class LinkGraph {
     return false;
   }
 
+  /** Returns the peers to which a path leads from `self` without passing an avoided peer. O(links). */
+  reachedWithoutAvoided(self: PeerKey): ReadonlySet<PeerKey> {
+    const own = this.#slots.get(self);
+    const reached = new Set(own === undefined ? [] : this.#rowOf(own));
+    for (const slot of reached)
+      if (!this.#isAvoided(this.#keyOf(slot)))
+        for (const next of this.#rowOf(slot)) if (next !== own) reached.add(next);
+    return new Set(Array.from(reached, (slot) => this.#keyOf(slot)));
+  }
+
   /**
    * Returns the `peers` that no chain of TCP connections reaches from `self`. A chain begins at a neighbour for which
    * `isTcp` is true, and passes no peer for which `isSilent` is true. The search ends when all `peers` are found, and

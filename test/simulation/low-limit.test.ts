@@ -4,7 +4,10 @@ import { utf8Encode } from "../../base/bytes.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";
 import { windowsOf } from "../../mesh/connections/random-cycles.ts";
 import { alike, runningFor, worldOf } from "./by-hand.ts";
+import { Lan } from "./features/lan.ts";
+import { Site } from "./features/site.ts";
 import type { Host } from "./host.ts";
+import { inOwnTask, runPromises } from "./promises.ts";
 import type { World } from "./world.ts";
 
 const limited = { connectionLimit: 4 };
@@ -85,3 +88,61 @@ test("confined hosts that fill all its connections do not keep it from dialling 
   world.mend(host.index, honest.index);
   expect(world.runUntil(() => neighboursOf(world, host).includes(honest), 60_000)).toBe(true);
 });
+
+test("hosts behind NATs dial it while only a confined host leads to it", () => {
+  const behindNat = { nat: "restricted", targets: ["h2"] } as const;
+  const world = worldOf([{ targets: ["h2"] }, {}, ...alike(3, behindNat), { ...limited, targets: ["h2"] }]);
+  const [admin, server, host] = [world.host(0), world.host(1), world.host(5)];
+  world.operator.confinements.set(server, defaultNetworkName);
+  world.cut(host.index, admin.index);
+  for (const one of world.hosts.slice(0, -1)) world.launch(one);
+  world.run(15_000);
+  world.launch(host);
+  world.run(30_000);
+  expect(neighboursOf(world, host).filter((neighbour) => neighbour !== server)).not.toEqual([]);
+});
+
+test("with equal low limits, a target that has no room is dialled again only when it is unreachable", () => {
+  const world = runningFor(30_000, alike(8, limited));
+  const refusedAt = () =>
+    world.hosts.flatMap(({ router }) =>
+      (router?.status().mesh.connections ?? []).flatMap(({ state, failedAt }) =>
+        state === "not-needed" ? failedAt : [],
+      ),
+    );
+  const before = refusedAt();
+  expect(before).not.toEqual([]);
+  // The first retry would come after one to three minutes.
+  world.run(190_000);
+  expect(refusedAt()).toEqual(before);
+  world.host(0).powerCut(false);
+  expect(world.runUntil(() => refusedAt().length === 0, 90_000)).toBe(true);
+});
+
+test("it confirms a policy to an admin that is not its neighbour", () =>
+  inOwnTask(() => {
+    const world = worldOf([...alike(3), { connectionLimit: 2, targets: ["h2", "h3"] }]);
+    const lan = new Lan(world);
+    const [site] = world.hosts.map((one) => new Site(world, lan, one));
+    const [admin, host] = [world.host(0), world.host(3)];
+    world.time.afterEach = runPromises;
+    // The join token makes the admin a target too.
+    world.cut(host.index, admin.index);
+    for (const one of world.hosts) world.launch(one);
+    world.run(10_000);
+    const stateOfHost = () => {
+      let state: string | undefined;
+      const request = { except: [], isComplete: false };
+      void Promise.resolve(site?.router?.api["GET /v1/enforcement"](request, new AbortController().signal)).then(
+        (report) => (state = report?.hosts.find(({ name }) => name === host.name)?.state),
+      );
+      runPromises();
+      return state;
+    };
+    admin.request({ kind: "share", name: "policy/default/db", value: utf8Encode('{"podSelector":{}}') }, () => {});
+    world.run(100);
+    expect(stateOfHost()).toBe("pending");
+    world.run(5_000);
+    expect(stateOfHost()).toBe("enforced");
+    expect(neighboursOf(world, host).map(({ name }) => name)).toEqual(["h2", "h3"]);
+  }));
