@@ -109,6 +109,18 @@ test("a restart sends nothing, one more container little, and no container is mi
   expect(changes).toEqual(rows.map(() => -1));
 });
 
+test("a host that keeps replacing 250 containers uses a fixed number of records, far below a confined host's limit", async () => {
+  const { mesh, home, office } = twoHosts();
+  for (const round of ["a", "b", "c"]) {
+    home.table.remove(home.table.all().map(({ hostInterface }) => hostInterface));
+    for (let at = 1; at <= 250; at++) home.table.commit(rowOf(`${round}${at}`, `10.32.0.${at}`, { labelled }));
+    await home.record.publish(`${round}1`);
+    expect(known(office)).toEqual(known(home));
+  }
+  // Withdrawn pages count too.
+  expect(mesh.values.size).toBeLessThanOrEqual(64);
+});
+
 test("a page that the mesh refuses fails its caller, is a warning, and is sent later", async () => {
   const { mesh, home, office } = twoHosts();
   mesh.refusal = apiError("SHARED_VALUES_FULL", "no room");

@@ -4,6 +4,7 @@
  */
 
 import { describe, expect, test } from "vitest";
+import { utf8Encode } from "../../base/bytes.ts";
 import type { Millis } from "../../base/time.ts";
 import { checkHostsEveryMs } from "../../features/services/feature.ts";
 import { alike, worldOf } from "./by-hand.ts";
@@ -60,6 +61,14 @@ describe("a dead host is noticed", () => {
       run(10_000);
       expect(hosts.map((other) => reaches(hosts[1], other))).toEqual([true, true, false, false]);
     });
+  });
+
+  // A broadcast is not checked, but the next round of anti-entropy is.
+  test.each(["full", "star"] as const)("in 16 s after a broadcast in a %s mesh", (shape) => {
+    const { world, hosts } = idleMesh(4, shape);
+    hosts[2].powerCut(false);
+    hosts[1].request({ kind: "share", name: `${hosts[1].identity.key}/news`, value: utf8Encode("1") }, () => {});
+    expect(world.runUntil(() => !reaches(hosts[1], hosts[2]), 16_000)).toBe(true);
   });
 
   test.each([false, true])("in 10 s after its path died; a host joins meanwhile: %s", (joins) => {
