@@ -20,9 +20,10 @@
  * `agreementMs`: if its own state changes, that neighbour starts the exchange.
  *
  * Limits: a digest is answered up to round `roundsMax` (only a state with `refine` uses rounds beyond 2), at most
- * `asksMax` neighbours are asked about a channel at a time, and each neighbour's requests and answers are rate-limited. A channel
- * whose exchange is postponed is marked dirty and retried. A channel that differs while broadcasts arrive is also
- * checked again later, because most of the difference is in flight. See Demers et al., "Epidemic algorithms" (1987).
+ * `asksMax` neighbours are asked about a channel at a time, and each neighbour's requests and the answers to them are
+ * rate-limited. A channel whose exchange is postponed is marked dirty and retried. A channel that differs while
+ * broadcasts arrive is also checked again later, because most of the difference is in flight. See Demers et al.,
+ * "Epidemic algorithms" (1987).
  */
 
 import { bytesEqual, utf8Encode } from "../base/bytes.ts";

@@ -1,8 +1,8 @@
 /**
  * This host's own topology record: its content, when it is published, and how it survives a restart.
  *
- * Each version is persisted before it is published, so its incarnation (a counter that rises with each launch) is
- * durable before another host gets it; the next launch starts one above. The links of the last launch stay listed as
+ * The first version of an incarnation (a counter that rises with each launch) is durable before another host gets it,
+ * and the next launch starts one above. A power cut may lose later versions, but a crash does not. The links of the last launch stay listed as
  * stale, that is, without a connection: if our datapath process outlived the router, peers see no change while we
  * connect again. A link whose connection died stays listed while the peer's datapath answers, at most for
  * `restartWindowMs` (compare graceful restart, RFC 4724). Changes are combined (base/pacing.ts): the first is sent at
@@ -208,7 +208,7 @@ export class OwnRecord {
 
   /**
    * Signs the next version. Also returns a patch from earlier versions, if that is shorter, and the writes that must be
-   * durable before the record is sent. `peers` is the number of receivers, which slows the pace of publications.
+   * persisted before the record is sent. `peers` is the number of receivers, which slows the pace of publications.
    */
   publish(
     now: Millis,

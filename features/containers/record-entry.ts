@@ -64,7 +64,8 @@ export const addressesOfContainerMax = 4_096;
 const ordinaryAddressesMax = 4;
 const ordinaryDotsMax = 7;
 /**
- * The average size that the pages of a large record should have, in entries and in bytes. An entry with more bytes gets a page to itself.
+ * The average size that the pages of a large record should have, in entries and in bytes. An entry with more bytes gets
+ * a page to itself.
  */
 const pageTarget = { entries: 16, bytes: 16_384 };
 /**

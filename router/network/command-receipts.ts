@@ -16,8 +16,8 @@ const transient: ReadonlySet<ToProcess["kind"]> = new Set([
   "segment",
 ]);
 /**
- * The packet thread reports its counters every few seconds. After this many reports, an answer that is still missing was
- * dropped from the process's full queue of events.
+ * The packet thread reports its counters at least every 5 s. After this many reports, an answer that is still missing
+ * was dropped from the process's full queue of events.
  */
 const reportsMax = 10;
 
