@@ -56,7 +56,8 @@ export class EstablishedConnections {
   }
 
   /**
-   * Checks established connections against the rules in force. Afterwards no packet of a forbidden one passes this host.
+   * Checks established connections against the rules in force. Afterwards no packet of a forbidden one passes this host,
+   * except for one TCP reset.
    * @param stale the addresses whose connections are checked
    * @param subjects all addresses on this host for which policies refuse some connections
    * @throws HOST_NETLINK_REFUSED
@@ -79,8 +80,8 @@ export class EstablishedConnections {
       await resets.add(forbidden);
     });
     if (!hasForbidden) return;
-    // Reset the forbidden connections before relabelling them, because afterwards the rules would drop the resets too.
-    // A second scan finds them again, so that they need not be kept in memory.
+    // Reset the forbidden connections before relabelling them, because the other end ignores a reset that follows
+    // dropped data (RFC 5961, 3.2). A second scan finds them again, so that they need not be kept in memory.
     await resets.flush();
     await scanConnections(stale, relabel);
   }

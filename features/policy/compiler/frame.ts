@@ -62,11 +62,11 @@ const neighbourDiscovery = [
 ];
 
 /**
- * The bit numbers of two of the kernel's 128 conntrack labels. After a change of the mesh's policies, the router sets
+ * The bit numbers of three of the kernel's 128 conntrack labels. After a change of the mesh's policies, the router sets
  * `older` and clears `allowed` on the connections of the affected containers (`established.ts`). The rules set
- * `allowed` again once they have checked the connection against the new policies.
+ * `allowed` again once they have checked the connection against the new policies. They set `reset` in `firstReset`.
  */
-export const connectionLabels = { older: 104, allowed: 105 } as const;
+export const connectionLabels = { older: 104, allowed: 105, reset: 106 } as const;
 
 /** The start of Linux's default range of ephemeral ports, from which clients get their source ports. */
 export const firstClientPort = 32_768;
@@ -108,8 +108,28 @@ const toItself: Chain = ipFamilies.map((family) => [
   accept,
 ]);
 
+/**
+ * Accepts one TCP reset of a connection that awaits its check. A connection that has been idle since an earlier change
+ * still lacks `allowed`, so the reset with which the router ends it would be dropped. Further resets are checked like
+ * any packet, because a container with a raw socket could carry data in them.
+ */
+const firstReset: Rule = [
+  match("tcp flags", "==", "rst"),
+  lacksLabel(connectionLabels.reset),
+  labelConnection(connectionLabels.reset),
+  accept,
+];
+
+const older: Chain = [
+  firstReset,
+  ...toItself,
+  [jump("egress")],
+  [jump("ingress")],
+  [labelConnection(connectionLabels.allowed), accept],
+];
+
 const meshChains: readonly (readonly [string, Chain])[] = [
-  ["older", [...toItself, [jump("egress")], [jump("ingress")], [labelConnection(connectionLabels.allowed), accept]]],
+  ["older", older],
   ["reversed", reversed],
 ];
 

@@ -46,7 +46,7 @@ const [untracked, published, deniedAtHost] = [1001, 8080, 7];
 /** The connections of clients with these ports are older than the policies. The rules have allowed the second since. */
 const [older, allowedOlder] = [1002, 1003];
 
-const [syn, ack] = [0x02, 0x10];
+const [syn, rst, ack] = [0x02, 0x04, 0x10];
 
 /** Packets of the host with this mark leave by eth1. */
 const byEth1 = 1;
@@ -71,6 +71,7 @@ const layout: Layout = {
     nft 'table inet others {
     chain arriving { type filter hook prerouting priority -300; th sport ${untracked} notrack; }
     chain labels { meta l4proto udp ct original proto-src { ${older}, ${allowedOlder} } ct label set ${connectionLabels.older}
+      meta l4proto tcp ct original proto-src ${older} ct label set ${connectionLabels.older}
       meta l4proto udp ct original proto-src ${allowedOlder} ct label set ${connectionLabels.allowed}; }
     chain early { type filter hook prerouting priority -150; jump labels; }
     chain early_sent { type filter hook output priority -150; jump labels; }
@@ -290,7 +291,7 @@ function routedDiscoveryTrials(isMesh: boolean): readonly Trial[] {
 
 /** Connections that began before the policies. Here their first packet takes a path that the rules do not judge. */
 function olderTrials(family: 0 | 1, isMesh: boolean): readonly Trial[] {
-  const { at, call, visit, toHost, fromHost, back } = packetsIn(family, isMesh);
+  const { at, inMesh, call, visit, toHost, fromHost, back } = packetsIn(family, isMesh);
   const answered = (name: string, first: Packet, reply: (request: Packet) => Packet, fate: string, isAllowed = false) =>
     [older, allowedOlder, 999].map((sourcePort): Trial => {
       const request = { ...first, sourcePort };
@@ -316,7 +317,17 @@ function olderTrials(family: 0 | 1, isMesh: boolean): readonly Trial[] {
     quotes: request,
   });
   const toOwnHost = { ...toHost, from: "eth0" };
+  const segment: Packet = { ...unjudged(at("other"), at("closed")), protocol: "tcp", tcpFlags: ack, sourcePort: older };
+  const data: Packet = { ...byPods("tap")(segment), protocol: "tcp", tcpFlags: ack };
+  const reset: Packet = { ...data, tcpFlags: rst | ack };
   return [
+    ...trials(
+      "a pod resets a forbidden connection",
+      { ...reset, after: [segment, data] },
+      "refused",
+      [{ tcpFlags: ack }, inMesh("dropped", "tap")],
+      [{ after: [segment, data, reset] }, inMesh("dropped", "refused")],
+    ),
     ...answered("the host answers a pod", toOwnHost, (request) => replyTo(request, "host"), "pods"),
     ...answered("the host reports an error", toOwnHost, refusal, "pods", true),
     ...answered("a pod answers the host", { ...fromHost, mark: byEth1 }, byPods("host"), "host"),

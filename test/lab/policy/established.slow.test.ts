@@ -13,9 +13,11 @@ import { expectOnlyPorts, streamsProgram, streamsTo } from "../support/traffic/s
 
 const lab = containerLab({ hosts: 2, ipv6: true, containers: 0 });
 const ports = [81, 82, 83, 84];
+const idlePort = 85;
 const highPort = 40_000;
 let server: LabProgram;
 let clients: readonly LabProgram[];
+let idleClient: LabProgram;
 let startFromLowPort: () => Promise<LabProgram>;
 let fromLowPort: LabProgram;
 let firstPolicyAt = 0;
@@ -40,6 +42,10 @@ beforeAll(async () => {
       return lab.start(box, ...streamsProgram, "receive", ...streamsTo([db.address, db.ipv6, serviceAddress], ports));
     }),
   );
+  const idleServer = lab.start(db, ...streamsProgram, "hold", String(idlePort));
+  await idleServer.printed("listening");
+  idleClient = lab.start(boxes[0], ...streamsProgram, "receive", `tcp ${db.address} ${idlePort}`);
+  await idleServer.printed("accepted");
   startFromLowPort = async () => {
     const [open, closed] = boxes;
     await lab.start(open, ...streamsProgram, "serve", String(highPort)).printed("listening");
@@ -52,7 +58,7 @@ test("a host's first policy ends the connections that it forbids, and both progr
   await expectOnlyPorts(clients, ports);
   // The first object alone forbids all connections.
   const isolating = (app: string) => networkPolicy(`shop/${app}`, selecting(app));
-  await lab.apply(isolating("db"), isolating("closed"), admitting("some", [81, 82]), admitting("more", [83]));
+  await lab.apply(isolating("db"), isolating("closed"), admitting("some", [81, 82]), admitting("more", [83, idlePort]));
   await expectOnlyPorts(clients, [81, 82, 83]);
   firstPolicyAt = performance.now();
   fromLowPort = await startFromLowPort();
@@ -60,9 +66,10 @@ test("a host's first policy ends the connections that it forbids, and both progr
   expect(server.stdout()).not.toMatch(/reset 8[123]/);
 });
 
-test("so does weave policy rm", async () => {
+test("so does weave policy rm, even for a connection that has been idle since the previous change", async () => {
+  expect(idleClient.stdout()).not.toContain("reset");
   await lab.sh("h1", "weave policy rm shop/more");
-  await expectOnlyPorts(clients, [81, 82]);
+  await expectOnlyPorts([...clients, idleClient], [81, 82]);
 });
 
 test("a flow that begins after the first policy keeps its direction, although its ports look reversed", async () => {

@@ -1,6 +1,7 @@
 """Connections on which only the server sends, after one message of the client (streams.ts).
 
 streams.py serve PORT...            serves TCP and UDP on these ports, in both families
+streams.py hold PORT                accepts TCP connections on this port, and never sends
 streams.py receive "tcp HOST PORT"  prints a line of JSON ten times a second: for each argument the messages so far, or "reset".
                                     A second port in an argument is the client's own
 """
@@ -63,6 +64,14 @@ if sys.argv[1] == "serve":
             start(serve, listener, number)
     print("listening", flush=True)
     threading.Event().wait()
+
+if sys.argv[1] == "hold":
+    listener = socket.create_server(("::", int(sys.argv[2])), family=socket.AF_INET6, dualstack_ipv6=True)
+    print("listening", flush=True)
+    held = []
+    while True:
+        held.append(listener.accept())
+        print("accepted", flush=True)
 
 received = dict.fromkeys(sys.argv[2:], 0)
 for name in received:
