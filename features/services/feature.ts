@@ -43,15 +43,14 @@ export const checkHostsEveryMs: Millis = 2_000;
 const repairEveryMs: Millis = 3_000;
 const expireEveryMs: Millis = 600_000;
 
-const hasServices = ({ all }: ServiceTable) => all.length > 0;
-
 export class Services implements Feature {
   readonly name = "Services";
   readonly warningKind = "names";
   readonly #table = new Variable(new ServiceTable([]));
+  readonly #hasServices = derived({ table: this.#table }, ({ table }) => table.all.length > 0);
   readonly tasks: readonly Task[] = [
-    { everyMs: everyMsWhile(checkHostsEveryMs, this.#table, hasServices), run: async () => this.#checkHosts() },
-    { everyMs: everyMsWhile(repairEveryMs, this.#table, hasServices), run: () => this.#repairClients() },
+    { everyMs: everyMsWhile(checkHostsEveryMs, this.#hasServices), run: async () => this.#checkHosts() },
+    { everyMs: everyMsWhile(repairEveryMs, this.#hasServices), run: () => this.#repairClients() },
     { everyMs: expireEveryMs, run: async () => this.#expire() },
   ];
   readonly handlers = { "GET /v1/services": () => serviceViewsOf(this.#table.get(), this.#deps) };
@@ -87,7 +86,6 @@ export class Services implements Feature {
     };
     // A joining host learns the mesh's range together with the owners of addresses.
     const rangeProblem = derived({ owners: deps.revisions.owners }, () => this.#rangeProblem());
-    const hasServices = derived({ table: this.#table }, ({ table }) => table.all.length > 0);
     this.#controllers = [
       this.#translation.flowMover,
       deps.controllers.add({
@@ -100,7 +98,7 @@ export class Services implements Feature {
         name: "the check of the service range against the host's routes",
         warningKind: this.warningKind,
         enforces: [],
-        inputs: { hasServices, routes: deps.kernel.changes(({ host }) => host) },
+        inputs: { hasServices: this.#hasServices, routes: deps.kernel.changes(({ host }) => host) },
         apply: async (values) => {
           const routes = values.hasServices ? await deps.platform.routesOverlapping(block) : [];
           this.#overlappingRoutes = routes.map(({ destination, device }) => `${destination} on ${device}`);
@@ -217,7 +215,7 @@ export class Services implements Feature {
 
   /** Restores the rules in the containers that can remove them. */
   async #repairClients(): Promise<void> {
-    if (!hasServices(this.#table.get())) return;
+    if (!this.#hasServices.get()) return;
     for (const { hostInterface, networkStack } of this.#deps.endpoints.all())
       if (networkStack !== "plain") await this.#translation.repair(hostInterface);
   }
