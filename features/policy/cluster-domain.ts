@@ -181,13 +181,14 @@ export class ClusterDomain implements PolicyDomain {
   #unidentifiedWarnings(): readonly string[] {
     const { unidentified, policies } = this.objects;
     if (unidentified.length === 0 || policies.size === 0) return [];
-    const rows = this.#rows().filter((row) => isAmong(row, new Set(unidentified)));
+    const addresses = new Set(unidentified);
+    const rows = this.#rows().filter((row) => isAmong(row, addresses));
     const names = abridged(
       rows.map((row) => row.name ?? row.containerId),
       3,
     );
     return [
-      `all connections of ${names} are denied, because their policies are unknown. Kubernetes has deleted these pods, but they still run`,
+      `all connections of ${names} are denied, because their policies are unknown. These pods still run, although Kubernetes has deleted them or their namespace is over its quota. Stop them, or use fewer labels and ports`,
     ];
   }
 

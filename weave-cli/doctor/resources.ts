@@ -34,6 +34,6 @@ function connectionTable({ connections: { tracked, max } }: ResourceFacts): read
   const what = `the kernel tracks ${tracked} of at most ${max} connections`;
   if (tracked < 0.75 * max) return [ok("conntrack", what)];
   const next = `sysctl -w net.netfilter.nf_conntrack_max=${2 * max}, and the same in /etc/sysctl.d`;
-  const matters = "with a full table it drops new connections, and weave limits those of confined hosts from 75%";
+  const matters = "a full table drops new connections, and weave limits those of confined hosts once it is 75% full";
   return [(tracked < 0.99 * max ? warn : fail)("conntrack", what, matters, next)];
 }
