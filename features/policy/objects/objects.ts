@@ -131,6 +131,7 @@ export class Objects implements Cluster {
       ]);
     for (const id of removed.pods) this.#removePod(id);
     for (const pod of set.pods) this.#setPod(pod);
+    this.#findUnidentified();
     for (const name of removed.nodes ?? []) this.#nodes.delete(name);
     for (const node of set.nodes ?? []) this.#nodes.set(node.name, node);
     if ([set.nodes, removed.nodes].some(hasItems)) this.#rereadClusterPolicies();
@@ -326,8 +327,12 @@ export class Objects implements Cluster {
       const previous = before.get(tag);
       if (addresses !== previous && (previous === undefined || !areSameItems(addresses, previous))) this.#refresh(tag);
     }
+    this.#findUnidentified();
+  }
+
+  #findUnidentified(): void {
     if (this.#source === "mesh") return;
-    const unidentified = [...here].flatMap(([tag, addresses]) => (this.#sharing.has(tag) ? [] : addresses));
+    const unidentified = [...this.#here].flatMap(([tag, addresses]) => (this.#sharing.has(tag) ? [] : addresses));
     if (!areSameItems(unidentified, this.unidentified)) this.unidentified = unidentified;
   }
 
