@@ -199,3 +199,11 @@ test("a failed write of the record is a warning until a later write succeeds, an
     await restarted.flows.end();
   }
 });
+
+test("a connection that failed just before a trace is not taken for the trace's probe", async () => {
+  const { flows, run } = await launch();
+  const probes = [{ from: client, to: server, protocol: "tcp", port: 5432, delivered: false }] as const;
+  await run("web", 2, async () => void (await flows.handlers["POST /v1/flows/probes"]({ probes }, undefined as never)));
+  await pass(1_100);
+  expect((await flows.busiest(10)).flows).toMatchObject([{ port: 5432, packetsOut: 2 }]);
+});

@@ -291,7 +291,9 @@ export class HostFlows {
     this.#deps.survey.send({ kind: "flow-page", host, question, page: utf8Encode(linesOf(heading, flows)) });
   }
 
-  #announce(probes: ProbesRequest["probes"]): { readonly done: true } {
+  async #announce(probes: ProbesRequest["probes"]): Promise<{ readonly done: true }> {
+    // A trace usually follows a failed connection, whose unread SYNs would otherwise pass for those of the probe.
+    if (this.#isCounting) await this.#reader.read().catch(() => ignoreError("flows-are-read-again"));
     for (const { delivered, ...probe } of probes) {
       this.#expect(this.#deps.mac, probe);
       const host = delivered ? this.#hostAt(keyOf(probe).server) : undefined;
