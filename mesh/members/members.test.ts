@@ -32,6 +32,17 @@ test("a host with a token is admitted by the admin that it dials, and keeps its 
   expect(hosts.map(({ name, state }) => `${name} ${state}`).toSorted()).toEqual(["h1 admin", "h2 member"]);
 });
 
+test("a restarted host does not call an admin reachable until it has more than a stale link to it", () => {
+  const admin = new Host(1, { found: recoveryKey });
+  const member = joined(2, invite(admin), admin);
+  member.exchange(admin);
+  member.stale.add(admin.key);
+  member.launch().step(0, { kind: "peers", present: new Set([admin.key, member.key]) });
+  expect(member.members.status().adminHeardMs).toBeUndefined();
+  member.stale.clear();
+  expect(member.members.status().adminHeardMs).toBe(0);
+});
+
 test("a host whose invitation expired before an admin answered joins with another one", () => {
   const admin = new Host(1, { found: recoveryKey });
   const joiner = new Host(2, { join: invite(admin) });

@@ -338,7 +338,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
       this.#adminOf(this.#mesh).acceptDeferred();
     if (this.#floorTimer.takeDue(now, this.#present.size > 1)) this.#forgetDeparted();
     if (this.#mesh) this.#advanceDeparture(this.#mesh);
-    if (this.#mesh?.membership.presentAdmins(this.#present).length) this.#adminHeardAt = now;
+    if (this.#reachableAdmins().length > 0) this.#adminHeardAt = now;
     return this.#outputs;
   }
 
@@ -354,7 +354,9 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   }
 
   status(): MembersStatus {
-    const adminHeardMs = this.#adminHeardAt === undefined ? undefined : this.#now - this.#adminHeardAt;
+    // A stale link becomes live without an input to this machine, so the last step may not have seen the admin.
+    const heardAt = this.#reachableAdmins().length > 0 ? this.#now : this.#adminHeardAt;
+    const adminHeardMs = heardAt === undefined ? undefined : this.#now - heardAt;
     const otherKeySeen = this.#now - this.#otherKeySeenAt < otherKeyShownMs;
     const joinsByKey = this.#options.join?.secret.length === 0;
     const admission = this.#admission;

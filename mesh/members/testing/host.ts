@@ -22,6 +22,8 @@ export class Host {
   sent: MembersOutput[] = [];
   neededByRing: ReadonlySet<PeerKey> | undefined = new Set();
   readonly clocksAheadMs = new Map<PeerKey, number>();
+  /** Peers that are present only by a stale link, as after a restart. */
+  readonly stale = new Set<PeerKey>();
 
   constructor(number: number, options: Partial<MembersOptions> = {}) {
     this.identity = options.identity ?? identityOf(crypto, new Uint8Array(32).fill(number));
@@ -36,7 +38,13 @@ export class Host {
     };
     const { identity, name } = this;
     this.members = new Members(
-      { crypto, durable, clockAheadMs: (peer) => this.clocksAheadMs.get(peer), neededByRing: () => this.neededByRing },
+      {
+        crypto,
+        durable,
+        clockAheadMs: (peer) => this.clocksAheadMs.get(peer),
+        neededByRing: () => this.neededByRing,
+        isLive: (peer) => !this.stale.has(peer),
+      },
       { identity, name, unixMs: nowMs, ...options },
     );
     this.take(this.members.step(0, { kind: "unix-time", unixMs: nowMs }));
