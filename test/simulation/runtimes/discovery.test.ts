@@ -339,6 +339,8 @@ test(
     world.run(10_000);
     const unreachable = before.map((container) => ({ ...container, isReachable: false }));
     expect(proxy.listed()).toEqual(unreachable);
+    // The topology is cached, so it takes this long to reach the disk.
+    world.run(30_000);
     reboot();
     expect(proxy.listed()).toEqual(unreachable);
   }),
