@@ -14,6 +14,7 @@ import { parseInspected, type SentInspection } from "../../host/runtimes/runtime
 import { atMost } from "../../host/serialize.ts";
 import type { Reported } from "../containers/descriptions.ts";
 import type { Overlay } from "../containers/overlay.ts";
+import type { RuntimeFollower } from "../containers/runtime-follower.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { DockerAdapter } from "./adapter.ts";
 import { refusal } from "./error.ts";
@@ -22,6 +23,8 @@ interface Deps extends Pick<FeatureContext, "store" | "clock" | "controllers" | 
   readonly overlay: Pick<Overlay, "endpoints" | "containers" | "held">;
   readonly adapter: DockerAdapter;
   readonly api: DockerApi;
+  /** Is told when the API answers, because the deferred starts wait for its subscription. */
+  readonly follower: Pick<RuntimeFollower, "subscribe">;
   /** The option `deferred-starts`. If it is off, the router still makes the starts that it has already deferred. */
   readonly isEnabled: boolean;
 }
@@ -152,6 +155,7 @@ export class DeferredStarts {
       sentAt: clock.now(),
       ended: api.ask("/_ping", { timeoutMs: requestMs }).then(() => {
         this.#ping = undefined;
+        this.#deps.follower.subscribe();
       }),
     };
     const { sentAt, ended } = this.#ping;

@@ -56,18 +56,26 @@ export function dockerOverlay(
   overlay.containers.namespaces.declare(new MulticastRoutes(overlay.networks));
   overlay.containers.namespaces.declare(neighbourSettings);
   const egressPorts = new EgressPorts({ ...context, overlay, adapter }, platform.egress);
+  const follower = overlay.containers.follow(adapter, { swept, running: async () => {} });
   return {
     ...overlay,
     clock: context.clock,
     random: context.random,
     platform,
     adapter,
-    follower: overlay.containers.follow(adapter, { swept, running: async () => {} }),
+    follower,
     egressPorts,
     oneAddress: new OneAddress({ ...overlay, adapter, egressPorts, kernel: platform.egress }),
     routes,
     firstQueries: new FirstQueries(overlay, adapter, server, platform, context.event),
-    deferredStarts: new DeferredStarts({ ...context, overlay, adapter, api: platform.api, isEnabled: defersStarts }),
+    deferredStarts: new DeferredStarts({
+      ...context,
+      overlay,
+      adapter,
+      follower,
+      api: platform.api,
+      isEnabled: defersStarts,
+    }),
     pools: new PoolLock(context.clock),
     calls: new CallOrder(context.clock, (owner) => overlay.containers.markAbandoned(owner)),
     latestIpv6: new Map(),
