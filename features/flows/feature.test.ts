@@ -201,9 +201,13 @@ test("a failed write of the record is a warning until a later write succeeds, an
 });
 
 test("a connection that failed just before a trace is not taken for the trace's probe", async () => {
-  const { flows, run } = await launch();
+  const host = await launch();
   const probes = [{ from: client, to: server, protocol: "tcp", port: 5432, delivered: false }] as const;
-  await run("web", 2, async () => void (await flows.handlers["POST /v1/flows/probes"]({ probes }, undefined as never)));
+  await host.run(
+    "web",
+    2,
+    async () => void (await host.flows.handlers["POST /v1/flows/probes"]({ probes }, undefined as never)),
+  );
   await pass(1_100);
-  expect((await flows.busiest(10)).flows).toMatchObject([{ port: 5432, packetsOut: 2 }]);
+  expect((await host.flows.busiest(10)).flows).toMatchObject([{ port: 5432, packetsOut: 2 }]);
 });
