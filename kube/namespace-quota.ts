@@ -14,9 +14,9 @@ import type { SplitLabels } from "./surplus-labels.ts";
 
 /** The quota for a namespace's policies, and separately for its pods. */
 export const quotaBytes = 4 * 1024 * 1024;
-/** What a policy costs beside its spec. */
+/** The cost of a policy, in addition to that of its spec. */
 const policyOverheadBytes = 256;
-/** What it costs to compare an `ipBlock` with a node. */
+/** The cost of comparing an `ipBlock` with a node. */
 const comparisonBytes = 8;
 /** The part of each pod that is free, so that a namespace can have any number of ordinary pods. */
 const podFreeBytes = 4_096;

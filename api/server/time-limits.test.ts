@@ -6,7 +6,7 @@ import { text } from "node:stream/consumers";
 import { expect, test } from "vitest";
 import { checkTimeLimitsWhileConnected } from "./time-limits.ts";
 
-test("a request that never ends is cut off, also after a time without connections", async () => {
+test("a request that never ends is cut off, even after a time without connections", async () => {
   await using server = createServer({ headersTimeout: 50, requestTimeout: 50 });
   checkTimeLimitsWhileConnected(server, 20);
   await once(server.listen(0, "127.0.0.1"), "listening");

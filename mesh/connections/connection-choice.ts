@@ -45,7 +45,7 @@ export function isSelective(peerLimit: number, ownLimit: number, reached: number
   return isLowerLimit(peerLimit, ownLimit) && reached > peerLimit;
 }
 
-/** What the topology and the membership records say about hosts. `KnownMesh` documents the methods. */
+/** The facts about hosts in the topology and the membership records. `KnownMesh` documents the methods. */
 export interface PeerFacts {
   isConfined(peer: PeerKey): boolean;
   isSelective(peer: PeerKey): boolean;

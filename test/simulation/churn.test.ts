@@ -1,4 +1,4 @@
-/** What the containers of one host cost another host, and what that host's delayed writes can lose. */
+/** Tests the cost of one host's containers for another host, and the loss of that host's delayed writes. */
 import { expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { floatingOwner } from "../../ipam-crdt/ipam-types.ts";

@@ -1,5 +1,5 @@
 /**
- * What a confined host may add to the kernel's shared tables. The files of /proc are copies with chosen numbers, because
+ * Tests a confined host's limits in the kernel's shared tables. The files of /proc are copies with chosen numbers, because
  * the real neighbour table belongs to the whole machine. test/lab/security/budgets.nightly.test.ts fills real tables.
  */
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";

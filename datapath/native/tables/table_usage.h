@@ -1,4 +1,4 @@
-// What one confined host has recently added to the kernel's shared tables (receiving/shared_tables.h).
+// The entries that one confined host has recently added to the kernel's shared tables (receiving/shared_tables.h).
 #pragma once
 #include <vector>
 

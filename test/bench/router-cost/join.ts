@@ -1,4 +1,4 @@
-/** What a join, a restart and `weave status` cost each of the other hosts of a full mesh. */
+/** Measures the cost of a join, a restart and `weave status` for each of the other hosts of a full mesh. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { founder, ManyHosts, type Usage } from "../../lab/support/topologies/many-hosts.ts";
 import type { Reading, Situation } from "./situation.ts";

@@ -25,7 +25,7 @@ import { cpuNanosecondsOf, interfaceBytesOf, megabytesOf, writtenBytesOf } from 
 
 export const founder = "h1";
 
-/** What a host's router and datapath process have used. The traffic is that of the host's interface, with all headers. */
+/** The usage of a host's router and datapath process. The traffic is that of the host's interface, with all headers. */
 export type Usage = Readonly<Record<"cpuMs" | "writtenBytes" | "receivedBytes" | "sentBytes", number>>;
 
 /** More concurrent joins would only share the same cores. */
