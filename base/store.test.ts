@@ -126,6 +126,21 @@ describe("durability", () => {
   });
 });
 
+it("logs a single page for a new value of a small record", () => {
+  const file = fileNamed("updated");
+  const store = SqliteStore.open(file);
+  const keys = Array.from({ length: 100 }, (_, at) => `record/${at}`);
+  store.write(keys.map((key) => ({ key, value: number(0) })));
+  const database = new DatabaseSync(file);
+  const loggedPages = () => Number(database.prepare("PRAGMA wal_checkpoint(PASSIVE)").get()?.["log"]);
+  // After a checkpoint, the log starts again.
+  loggedPages();
+  store.write([{ key: "record/0", value: number(1) }]);
+  expect(loggedPages()).toBe(1);
+  database.close();
+  store.close();
+});
+
 describe("a file that cannot be used", () => {
   function filled(name: string): string {
     const file = fileNamed(name);

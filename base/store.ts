@@ -45,7 +45,10 @@ export class SqliteStore implements DurableState {
   private constructor(file: string, database: DatabaseSync) {
     this.file = file;
     this.#database = database;
-    this.#put = database.prepare("INSERT OR REPLACE INTO state (key, value) VALUES (?, ?)");
+    // Unlike INSERT OR REPLACE, an update keeps the row id, and so does not write to the index of the keys.
+    this.#put = database.prepare(
+      "INSERT INTO state (key, value) VALUES (?, ?) ON CONFLICT (key) DO UPDATE SET value = excluded.value",
+    );
     this.#remove = database.prepare("DELETE FROM state WHERE key = ?");
     this.#get = database.prepare("SELECT value FROM state WHERE key = ?");
     this.#keys = database.prepare("SELECT key FROM state WHERE key >= ? AND key < ? ORDER BY key");
