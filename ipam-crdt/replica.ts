@@ -167,7 +167,8 @@ export class Replica {
     if (!this.ring) return;
     const before = this.owned();
     const changes = merge(this.ring);
-    this.#persist(changes);
+    const lost = before.flatMap((range) => without(range, this.owned()));
+    this.#persist(changes, lost.length === 0 && concernsOnlyOthers(this.identity.key, changes));
     this.merges += changes.added.length;
     for (const { reason } of changes.refused) {
       if (this.#refused.length >= refusedListMax) this.#refused.shift();
@@ -176,7 +177,6 @@ export class Replica {
     }
     for (const { author, value } of changes.added)
       if (author === this.identity.key && value.kind === "usage") this.#newerUsage = value;
-    const lost = before.flatMap((range) => without(range, this.owned()));
     const by = lost[0] && overlapping(this.ownership?.claims ?? [], lost[0])[0]?.author;
     if (by !== undefined) this.#outbox.event("warn", "own-space-lost", { addresses: sizeOf(lost), by });
     if (changes.added.some(({ value }) => value.kind === "seal")) this.reviewAuthors();
@@ -263,10 +263,7 @@ export class Replica {
     return replacesToken || sizeOf([rangeOf(prefix)]) * largeBlocksMax >= sizeOf([genesis.range]);
   }
 
-  #persist({ added, removed, writes }: RecordChanges<RingContent>): void {
-    const isCache =
-      added.length === removed.length &&
-      added.every((record, at) => record.author !== this.identity.key && differsOnlyInBlocks(record, removed[at]));
+  #persist({ writes }: RecordChanges<RingContent>, isCache = false): void {
     for (const { key, value } of writes) this.#outbox.persist(key, value, isCache);
     const records = this.ring?.records.size ?? 0;
     if (this.#wasCrowded || records < crowdedRecords) return;
@@ -320,6 +317,19 @@ export class Replica {
   refused(): readonly RefusedRecord[] {
     return this.#refused;
   }
+}
+
+/**
+ * Whether the new records only move addresses between other hosts, or list those that their containers have. The giver
+ * and the receiver of a transfer store it at once, so this host can fetch it again after a power cut.
+ */
+function concernsOnlyOthers(self: PeerKey, { added, removed }: RecordChanges<RingContent>): boolean {
+  const olderUsages = new Map(removed.filter(({ value }) => value.kind === "usage").map((old) => [old.author, old]));
+  const isOfOthers = (record: RingRecord) =>
+    isTransfer(record.value)
+      ? record.value.owner !== self
+      : differsOnlyInBlocks(record, olderUsages.get(record.author));
+  return added.length > 0 && added.every((record) => record.author !== self && isOfOthers(record));
 }
 
 /**

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { floatingOwner } from "../../ipam-crdt/ipam-types.ts";
-import { alike, runningFor } from "./by-hand.ts";
+import { alike, runningFor, worldOf } from "./by-hand.ts";
 import type { Host } from "./host.ts";
 import { inOwnTask } from "./promises.ts";
 import { type DiscoveryHost, discoveryMesh } from "./runtimes/discovery-mesh.ts";
@@ -125,4 +125,20 @@ test("a power cut loses no policy, and no container that came before it", () => 
   cutPower(bystander);
   bystander.start();
   expect(names.filter((name) => bystander.router?.values.get(name) === undefined)).toEqual([]);
+});
+
+test("a join with a first container costs a host that gives no addresses few transactions", () => {
+  const world = worldOf(alike(4));
+  const newcomer = world.host(3);
+  const members = world.hosts.slice(0, -1);
+  for (const host of members) world.launch(host);
+  world.run(35_000);
+  const commitsBefore = members.map(({ disk }) => disk.commits);
+  world.launch(newcomer);
+  world.run(2_000);
+  newcomer.request({ kind: "allocate", owner: { container: "web", interface: "eth0" }, subnet: undefined }, () => {});
+  world.run(35_000);
+  const commits = members.map(({ disk }, at) => disk.commits - (commitsBefore[at] ?? 0));
+  // The invitation, the member, its first usage record, its contact, and the delayed writes.
+  expect(Math.min(...commits)).toBeLessThanOrEqual(5);
 });

@@ -194,6 +194,8 @@ it("only one of two separated admins takes the addresses of an ejected host", as
 function afterForgottenGift(h4Away: Step): Promise<Outcome> {
   return outcomeOf({ hosts: alike(4), healAt: 40_000 }, [
     ...attaches(2_000, 2, 1),
+    // A restart stores the delayed writes, so that the backup shows which addresses h3 has got.
+    { at: 2_600, fault: { kind: "kill", host: 1, forMs: 100 } },
     { at: 3_000, fault: { kind: "snapshot", host: 1, containers: "hidden", afterMs: 17_000, forMs: 1_000 } },
     // While h1 is down, only h3 can give addresses to h4.
     { at: 4_000, fault: { kind: "kill", host: 0, forMs: 12_000 } },
