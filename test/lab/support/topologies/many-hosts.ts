@@ -56,6 +56,7 @@ export class ManyHosts implements AsyncDisposable {
     const lab = await buildLab({ name, hosts, containers: 1, topology: "full", encrypt: true, launchers });
     const mesh = new ManyHosts(lab, signal);
     try {
+      await atOnce(mesh.names, (host) => mesh.#keepValuesInMemory(host));
       await mesh.weave(founder, "launch");
       await mesh.#attach(founder);
       const invitation = await mesh.weave(founder, "invite", `--uses=${hosts}`, "--json");
@@ -108,6 +109,7 @@ export class ManyHosts implements AsyncDisposable {
 
   async boot(host: string): Promise<void> {
     await powerOn(this.#lab, hostNamed(this.#lab, host));
+    await this.#keepValuesInMemory(host);
     await this.weave(host, "launch");
     await this.#attach(host);
   }
@@ -160,6 +162,14 @@ export class ManyHosts implements AsyncDisposable {
 
   routerPid(host: string): number {
     return Number(readFileSync(join(hostNamed(this.#lab, host).folder, "run/router.pid"), "utf8"));
+  }
+
+  /** On a real host /run is in memory. In a lab it may be on the disk, where the router's writes there would count. */
+  async #keepValuesInMemory(host: string): Promise<void> {
+    const args = ["-c", "mkdir -p /run/weave/values && mount -t tmpfs tmpfs /run/weave/values"];
+    const request = { lab: this.#lab.name, member: host, command: "sh", args };
+    const { status, stderr } = await labRun(request, { timeoutMs: waitMsMax });
+    if (status !== 0) throw new Error(`cannot mount a tmpfs on ${host}: ${stderr}`);
   }
 
   async #pidsOf(host: string): Promise<readonly number[]> {
