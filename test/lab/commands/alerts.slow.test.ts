@@ -60,16 +60,21 @@ async function fired(): Promise<readonly string[]> {
 }
 
 /**
- * Waits for the alerts of a fault that has begun, repairs it, and checks that no other alert fired.
+ * Waits for the alerts of a fault that has begun, repairs it, and checks that no other alert fired. After a failed
+ * check, the next test still begins with a healthy mesh and without alerts.
  * @param ofRepair an alert that the repair itself may raise, because its real seconds count as minutes here
  */
 async function expectAlerts(expected: readonly string[], repair: () => Promise<unknown>, ofRepair = ""): Promise<void> {
-  await expect.poll(fired, { timeout: patienceMs / 2, interval: 500 }).toEqual(expect.arrayContaining([...expected]));
-  expect(await fired()).toEqual(expected);
-  await repair();
-  await untilSeries('absent(ALERTS{alertname!="WeaveWarning"})');
-  expect((await fired()).filter((alert) => alert !== ofRepair)).toEqual(expected);
-  checkedAt = Date.now();
+  try {
+    await expect.poll(fired, { timeout: patienceMs / 2, interval: 500 }).toEqual(expect.arrayContaining([...expected]));
+    expect(await fired()).toEqual(expected);
+  } finally {
+    await repair();
+    await untilSeries('absent(ALERTS{alertname!="WeaveWarning"})');
+    const untilRepaired = (await fired()).filter((alert) => alert !== ofRepair);
+    checkedAt = Date.now();
+    expect.soft(untilRepaired, "by the end of the repair").toEqual(expected);
+  }
 }
 
 const phraseFile = async (host = "h1") =>
@@ -126,6 +131,8 @@ test("a dead host raises its alerts, and an ephemeral one none", { timeout: pati
   await Promise.all(["h1", "h2", "h3"].map(ask));
   await untilSeries(`max_over_time(weave_host_up{name="h4"}[${3 * minuteMs}ms]) == 0`);
   await untilSeries('weave_enforcement_hosts{state="offline"} == 1');
+  // h3 delays the write of its shorter list of neighbours, so the power cut would bring h4 back. The barrier stores it.
+  await lab.settled("h3");
   await lab.lab("kill", "h3", "--host");
   await Promise.all(["h1", "h2"].map(ask));
   await expectAlerts(["WeaveHostDown h3", "WeaveScrapeFails h3"], () => lab.lab("start", "h3"), "WeaveNotReady h3");
