@@ -286,7 +286,8 @@ describe("with two servers in resolv.conf, of which the first refuses everything
   });
 
   test("a client that takes all it can leaves others their share", async () => {
-    await running("h1c1", process.execPath, "--eval", greedyClient, server);
+    // Not h1c1, which the next test needs: a client's queries count against its share until they time out, even after it has ended.
+    await running(await lab.attach("h1"), process.execPath, "--eval", greedyClient, server);
     for (const label of "abcde") expect(await dig(`+tries=3 ${label}.example.com`, "h1")).toContain("192.0.2.99");
     expect(await dig("+tries=3 +tcp h2c1", "h1")).toContain(lab.address("h2c1"));
   });
