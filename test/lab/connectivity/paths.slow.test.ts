@@ -42,9 +42,10 @@ test("behind a 1:1 NAT, traffic takes the private network encrypted, leaves it w
   await expectQuiet(toPublic, echoes);
   expect(await toPrivate()).toBeGreaterThan(0);
   await soon(() => lab.ok("h2", "weave", "status")).toMatch(/^h3 .* direct .*% +172\.31\.0\.3:6783 on eth0 /m);
-  const trace = await lab.ok("h2", "weave", "trace", "h3");
-  expect(trace).toMatch(/direct +in-use +172\.31\.0\.3:6783 on eth0 .* on a private network/);
-  expect(trace).toMatch(/direct +idle +198\.51\.100\.3:6783 on eth0 .* a private network is preferred/);
+  const trace = () => lab.ok("h2", "weave", "trace", "h3");
+  expect(await trace()).toMatch(/direct +in-use +172\.31\.0\.3:6783 on eth0 .* on a private network/);
+  // The datapath's report of the move still has the measurements of the public path. The next report comes a second later.
+  await soon(trace).toMatch(/direct +idle +198\.51\.100\.3:6783 on eth0 .* a private network is preferred/);
 
   await lab.lab("cut", "h3", "private");
   await soon(() => pathOf("h2", "h3")).toMatchObject({ path: "direct", endpoint: "198.51.100.3:6783" });
