@@ -121,7 +121,8 @@ test("three commands on two hosts replace the server, without a warning", async 
   };
   await until(isDialled, { what: "the office to dial the new server", everyMs: 250 });
 
-  // Only the new server leads to the office now, so the office must have stored its address.
+  // Only the new server leads to the office now, so the office must have stored its address. That write is delayed.
+  await lab.settled(office);
   await lab.lab("cut", home, office);
   await reboot(office);
   const dialsToOld = await counting(lab, office, "old", "output priority 0", "ip daddr 10.99.0.1");
