@@ -168,7 +168,8 @@ export class Replica {
     const before = this.owned();
     const changes = merge(this.ring);
     const lost = before.flatMap((range) => without(range, this.owned()));
-    this.#persist(changes, lost.length === 0 && concernsOnlyOthers(this.identity.key, changes));
+    const hasGained = this.owned().some((range) => without(range, before).length > 0);
+    this.#persist(changes, lost.length === 0 && !hasGained && concernsOnlyOthers(this.identity.key, changes));
     this.merges += changes.added.length;
     for (const { reason } of changes.refused) {
       if (this.#refused.length >= refusedListMax) this.#refused.shift();
