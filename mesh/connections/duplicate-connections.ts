@@ -166,7 +166,7 @@ export class DuplicateConnections {
     if (hasRestarted) old.close(now, "lost", "the peer restarted");
     // If the peer has not restarted, accept before closing, so that the peer stays a neighbour throughout.
     if (fresh.state === "authenticated") this.#deps.accept(now, fresh);
-    if (!hasRestarted) old.close(now, "lost", "the peer made another connection");
+    if (!hasRestarted) old.close(now, "duplicate-connection");
   }
 
   #foundTwins(now: Millis, peer: PeerKey, { old, fresh, answered, isRepeated }: Probe): void {

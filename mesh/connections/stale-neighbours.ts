@@ -23,8 +23,8 @@ export function stalenessAfter(
   upForMs: Millis,
   isAnswering: boolean,
 ): { readonly stale: boolean; readonly unconfirmed: boolean } {
-  // Both hosts dialled, and the peer kept the other connection. Its `accept` on that connection has not arrived yet.
-  if (end.code === "duplicate-connection" && end.byRemote) return { stale: true, unconfirmed: true };
+  // One end kept another connection to the same peer, which is not active yet because an `accept` is still on its way.
+  if (end.code === "duplicate-connection") return { stale: true, unconfirmed: true };
   const silent = end.code === "lost" || end.code === "timeout" || end.code === "slow";
   const unconfirmed = !isAnswering && upForMs < reportedWithinMs;
   return { stale: silent && !end.byRemote && (unconfirmed || isAnswering), unconfirmed };
