@@ -48,3 +48,11 @@ export class Pacing {
     return leastPerPeerMs === undefined ? leastMs : Math.min(leastMs, Math.max(floorMs, leastPerPeerMs * peers));
   }
 }
+
+/**
+ * Returns the time to allow for work that sends a message between every pair of `hosts` hosts. It grows like the number
+ * of those messages: 50 ms for 4 hosts, 2 s for 25, 7.5 s for 50, and never more than 10 s.
+ */
+export function allPairsWaitMs(hosts: number): Millis {
+  return Math.min(10_000, 3 * hosts ** 2);
+}

@@ -27,7 +27,7 @@
  */
 
 import { bytesEqual, utf8Encode } from "../base/bytes.ts";
-import { Pacing } from "../base/pacing.ts";
+import { allPairsWaitMs, Pacing } from "../base/pacing.ts";
 import { randomFraction, shuffled } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
 import { Budgets, rates, signatureCost } from "./budgets.ts";
@@ -45,8 +45,8 @@ export const lackingSpacingMs: Millis = 1_000;
 /** A channel counts as calm, with no broadcasts in flight, after this time without a broadcast. */
 export const calmMs: Millis = 500;
 /**
- * If a channel differs from a neighbour's while broadcasts still arrive, it is compared again after `recheckMs`.
- * After `patienceMs` the difference is requested anyway.
+ * If a channel differs from a neighbour's while broadcasts still arrive, it is compared again after `recheckMs`, or
+ * later if this host has many neighbours. After `patienceMs` the difference is requested anyway.
  */
 export const recheckMs: Millis = 1_000;
 export const patienceMs: Millis = 4_000;
@@ -370,7 +370,8 @@ export class AntiEntropy {
   }
 
   #recheckSoon(now: Millis): void {
-    if (this.#recheckAt === never) this.#recheckAt = now + this.#jittered(recheckMs);
+    if (this.#recheckAt !== never) return;
+    this.#recheckAt = now + this.#jittered(Math.max(recheckMs, allPairsWaitMs(this.#relay.sender.neighbours.size)));
   }
 
   #putOff(now: Millis, neighbour: Neighbour, channel: StateChannel): void {

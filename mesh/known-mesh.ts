@@ -250,7 +250,10 @@ export class KnownMesh {
 
   neighbourUp(now: Millis, peer: PeerKey, remote: string, outbound: boolean): void {
     const isReached = this.reaches(peer);
-    this.own.linkUp(peer, remote, outbound, isReached ? never : now + this.#tellWithin());
+    // A connection over datagrams replaces a chain of links that has fallen silent, so it is no mere shortcut.
+    if (isReached && this.reachesWithoutConfined(peer) && !isDatagramLink(remote))
+      this.own.shortcutUp(now, peer, remote, outbound);
+    else this.own.linkUp(peer, remote, outbound, isReached ? never : now + this.#tellWithin());
     if (!isReached) this.#introduce.add(peer);
     this.#changed = true;
   }
@@ -410,6 +413,7 @@ export class KnownMesh {
       this.#deps.emit(event("info", "peer-collected", { peer }));
     }
     if (Array.from(this.#introduce).every((peer) => this.reachesWithout(peer))) this.own.othersLeadThere();
+    this.own.reviewShortcuts((peer) => this.reachesWithoutConfined(peer));
     this.#view = this.#deriveView();
     this.#deps.emit({ kind: "topology-changed", view: this.#view });
     this.#publish();

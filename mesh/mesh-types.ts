@@ -246,6 +246,8 @@ export interface MeshMembers {
 export interface MeshDeps {
   /** Whether an admin has confined the peer to some networks. If absent, no peer is confined. */
   readonly isConfined?: (peer: PeerKey) => boolean;
+  /** The total time for which the router has waited for a CPU (starvation.ts). If absent, it never waits. */
+  readonly cpuWaitMs?: (() => Millis) | undefined;
   readonly crypto: Crypto;
   readonly random: Random;
   readonly durable: DurableState;

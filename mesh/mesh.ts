@@ -42,10 +42,8 @@ import type {
   TopologyView,
 } from "./mesh-types.ts";
 import { throughMapping } from "./peer-endpoints.ts";
+import { Starvation, stalledMs } from "./starvation.ts";
 import { alternativesMax, gossipBytesMax } from "./wire.ts";
-
-/** A wake-up that is later than this means that the router was starved of CPU time, so neighbours get more time. */
-const starvedMs = 1_000;
 
 export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
   readonly #deps: MeshDeps;
@@ -63,6 +61,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
   readonly #counters = new Map<string, number>();
   readonly #failures = new FailedConnections();
   readonly #fence = new Fence();
+  readonly #starvation: Starvation;
   #outputs: MeshOutput[] = [];
   #lifetime: "new" | "running" | "stopped" = "new";
   #wakeAt: Millis = 0;
@@ -78,6 +77,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     assert(options.bootNonce.length === 8, "the boot nonce has 8 bytes");
     this.#deps = deps;
     this.#options = options;
+    this.#starvation = new Starvation(deps.cpuWaitMs);
     this.#admission = new PeerAdmission(deps, options, () => this.#known.reachableRecords());
     this.#neighbours = new Neighbours(this.#neighbourDeps());
     this.#known = this.#makeKnownMesh();
@@ -201,11 +201,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       return this.#outputs;
     }
     if (this.#lifetime === "new") this.#start(now);
-    else if (now - this.#wakeAt > starvedMs) {
-      this.#neighbours.extendDeadlines(now - this.#wakeAt);
-      // This router was stalled, so signs of a host with our identity may be unread. The fence must not lift yet.
-      if (this.#fence.wakeAt() <= now) this.#fence.renew(now);
-    }
+    else if (now >= this.#wakeAt) this.#allowForStarvation(now, now - this.#wakeAt);
     if (input.kind === "topology") this.#knownWakeAt = undefined;
     else if (input.kind !== "bytes" && input.kind !== "segment") this.#forgetWakeAts();
     if ("connection" in input) this.#socketReported(now, input);
@@ -262,6 +258,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       ...this.#deps,
       admission: this.#admission,
       launch: () => this.#launch,
+      hosts: () => this.view.peers.size,
       output: (output) => this.#fromNeighbours(output),
       count: (what) => this.#count(what),
       whyRefuse: (connection) => this.#whyRefuse(connection),
@@ -323,6 +320,13 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     this.#targets.start(now, this.#options.targets, this.#options.tokenTargets ?? []);
   }
 
+  #allowForStarvation(now: Millis, lateMs: Millis): void {
+    const lostMs = this.#starvation.take(now, lateMs);
+    if (lostMs > 0) this.#neighbours.extendDeadlines(lostMs);
+    // After a stall, signs of a host with our identity may be unread. The fence must not lift yet.
+    if (lateMs > stalledMs && this.#fence.wakeAt() <= now) this.#fence.renew(now);
+  }
+
   #socketReported(now: Millis, input: Extract<MeshInput, { readonly connection: unknown }>): void {
     const { connection } = input;
     // The dials of the reachability check have negative numbers.
@@ -378,7 +382,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       case "datapath":
         this.#known.datapath(now, input.peer, input.alive ? this.#endpointOr(input.endpoint) : undefined);
         this.#datagramDialer.changed(now);
-        if (!input.alive && this.#known.reaches(input.peer)) this.#neighbours.suspect(now, "path-died");
+        if (!input.alive && this.#known.reaches(input.peer)) this.#neighbours.suspect(now, input.peer, "path-died");
         return;
       case "check":
         this.#neighbours.check(now, input.peer);

@@ -7,13 +7,14 @@
  * connect again. A link whose connection died stays listed while the peer's datapath answers, at most for
  * `restartWindowMs` (compare graceful restart, RFC 4724). Changes are combined (base/pacing.ts): the first is sent at
  * once, the next after a wait that grows with the number of changes and peers. A change is sent earlier if a peer
- * cannot be reached without it.
+ * cannot be reached without it, and later if it only adds a *shortcut*: a link to a peer that is reachable anyway
+ * (mesh/README.md#large-full-meshes).
  */
 import { decodeSafely, plain } from "../base/bytes.ts";
 import { mesh } from "../base/generated/mesh.js";
 import { keyBytes, type PeerKey, peerKeyOf } from "../base/host-id.ts";
 import type { DurableState, DurableWrite } from "../base/machine.ts";
-import { Pacing } from "../base/pacing.ts";
+import { allPairsWaitMs, Pacing } from "../base/pacing.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
@@ -73,6 +74,9 @@ export class OwnRecord {
   /** Whether something other than the links has changed, so that the record is published at the faster pace. */
   #isUrgent = true;
   #tellAt: Millis = never;
+  /** The peers whose new links are not published yet because they are only shortcuts, and when that is due. */
+  readonly #shortcuts = new Set<PeerKey>();
+  #shortcutsAt: Millis = never;
   #withdrawn = false;
   readonly #pacing = new Pacing(publishPacing);
   readonly #urgentPacing = new Pacing(urgentPacing);
@@ -123,11 +127,28 @@ export class OwnRecord {
 
   /** Adds or refreshes a link. `tellAt` is a deadline for publishing it, if no other path leads to the peer. */
   linkUp(peer: PeerKey, remote: string, outbound: boolean, tellAt: Millis = never): void {
-    const known = this.#links.get(peer);
-    this.#links.set(peer, { remote, outbound, staleSince: undefined, staleUntil: never });
-    if (known?.remote === remote && known.outbound === outbound) return;
+    if (!this.#setLink(peer, remote, outbound)) return;
     this.#dirty = true;
     this.#tellAt = Math.min(this.#tellAt, tellAt);
+  }
+
+  /** Adds or refreshes a link to a peer that is reachable without it. Such a link is published after a delay. */
+  shortcutUp(now: Millis, peer: PeerKey, remote: string, outbound: boolean): void {
+    if (!this.#setLink(peer, remote, outbound)) return;
+    this.#shortcuts.add(peer);
+    this.#shortcutsAt = Math.min(this.#shortcutsAt, now + allPairsWaitMs(this.#links.size));
+  }
+
+  /** Ends the wait of the unpublished shortcuts if one of their peers has become unreachable without them. */
+  reviewShortcuts(isReached: (peer: PeerKey) => boolean): void {
+    for (const peer of this.#shortcuts) if (!isReached(peer)) this.#dirty = true;
+  }
+
+  /** Returns whether the record changes. */
+  #setLink(peer: PeerKey, remote: string, outbound: boolean): boolean {
+    const known = this.#links.get(peer);
+    this.#links.set(peer, { remote, outbound, staleSince: undefined, staleUntil: never });
+    return known?.remote !== remote || known.outbound !== outbound;
   }
 
   /** Cancels the deadline for publishing new links, because all new neighbours are reachable through other peers. */
@@ -197,13 +218,13 @@ export class OwnRecord {
 
   /** Returns the earliest time at which the changed record may be published or a stale link expires. */
   wakeAt(): Millis {
-    let earliest = this.#dirty && this.#fence.mayPublish ? this.#notBefore : never;
+    let earliest = this.#fence.mayPublish ? this.#publishAt : never;
     for (const link of this.#links.values()) earliest = Math.min(earliest, link.staleUntil);
     return earliest;
   }
 
   mayPublish(now: Millis): boolean {
-    return this.#dirty && this.#fence.mayPublish && now >= this.#notBefore;
+    return this.#fence.mayPublish && now >= this.#publishAt;
   }
 
   /**
@@ -221,6 +242,8 @@ export class OwnRecord {
     this.#dirty = false;
     this.#isUrgent = false;
     this.#tellAt = never;
+    this.#shortcuts.clear();
+    this.#shortcutsAt = never;
     this.#pacing.took(now, peers);
     this.#urgentPacing.took(now);
     this.#version++;
@@ -247,7 +270,8 @@ export class OwnRecord {
     return { record, patch, writes: [{ key: ownRecordKey, value: storedRecord(record), ...(isCache && { isCache }) }] };
   }
 
-  get #notBefore(): Millis {
+  get #publishAt(): Millis {
+    if (!this.#dirty) return Math.max(this.#pacing.notBefore, this.#shortcutsAt);
     const urgentAt = this.#isUrgent ? 0 : this.#tellAt;
     return Math.min(this.#pacing.notBefore, Math.max(this.#urgentPacing.notBefore, urgentAt));
   }

@@ -63,6 +63,7 @@ import { PortGuard } from "./network/port-guard.ts";
 import { PrivateAddresses } from "./network/private-addresses.ts";
 import { overlayMtuFor, underlayOf } from "./network/underlay.ts";
 import { realPlatform } from "./platform.ts";
+import { openCpuWait } from "./process/cpu-wait.ts";
 import { keepHeapSmall } from "./process/heap.ts";
 import { leaveAtPowerOff } from "./process/power-off.ts";
 import { type Ends, endsOf } from "./process/shutdown.ts";
@@ -129,6 +130,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
       crypto: realCrypto,
       random: systemRandom,
       durable: store,
+      cpuWaitMs: openCpuWait(),
       validateValue,
       isWithinNetworks,
       kindOf,

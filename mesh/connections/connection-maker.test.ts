@@ -1,6 +1,7 @@
 /** Which peers the connection maker dials and when; back-off; admission. */
 import { describe, expect, it } from "vitest";
 import type { Endpoint } from "../../base/address.ts";
+import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
 import { never } from "../../base/time.ts";
 import { keyOf } from "../testing/records.ts";
@@ -12,7 +13,14 @@ import { defaultHandshakeLimits, HandshakeLimit, sourcesMax } from "./handshake-
 const refused: ConnectionEnd = { code: "unreachable", message: "refused", byRemote: false };
 
 function makerOf(located: readonly Endpoint[] = [], reaches = () => false, degreeOf = () => 0): ConnectionMaker {
-  const known = { locate: () => located, wasLinked: () => false, reachesWithoutConfined: reaches, degreeOf, reaches };
+  const known = {
+    locate: () => located,
+    wasLinked: () => false,
+    reachesWithoutConfined: reaches,
+    reachesWithout: reaches,
+    degreeOf,
+    reaches,
+  };
   const deps = { random: seededRandom(1), known };
   return new ConnectionMaker(deps, { self: keyOf(0), defaultPort: 6783, discovery: true });
 }
@@ -30,6 +38,17 @@ function dial(maker: ConnectionMaker, outputs: readonly MakerOutput[]): { connec
 }
 
 describe("the connection maker", () => {
+  it("with 50 neighbours lets a new host dial first, unless that host becomes unreachable", () => {
+    let isReached = true;
+    const maker = makerOf([{ host: "10.0.0.99", port: 6783 }], () => isReached);
+    for (let peer = 1; peer <= 50; peer++) maker.connected(0, `${peer}`.padStart(64, "0") as PeerKey, []);
+    maker.discover(0, new Set([keyOf(1)]));
+    expect(maker.wakeAt()).toBeGreaterThanOrEqual(7_500);
+    isReached = false;
+    maker.tryUnreached(100);
+    expect(dial(maker, maker.wake(2_600, 9))).toHaveLength(1);
+  });
+
   it("has no timer for this host's former addresses while it has a neighbour", () => {
     const maker = makerOf();
     maker.connected(0, keyOf(1), [{ host: "10.0.0.1", port: 6783 }]);

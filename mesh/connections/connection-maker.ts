@@ -4,7 +4,8 @@
  * address (spare-addresses.ts). A destination is not dialled while its peer has any connection to this host. After a
  * failure it is tried again with back-off (destination.ts).
  *
- * Names are resolved again at each attempt. If two peers discover each other, the one with the lower key dials first.
+ * Names are resolved again at each attempt. If two peers discover each other, the one with the lower key dials first,
+ * unless it has many more neighbours (mesh/README.md#large-full-meshes).
  * At most `dialsMax` dials are under way, and only targets are dialled beyond the connection limit. A member can invent
  * peers, so dials to peers that never answered have a limit of their own (unknown-peer-dials.ts).
  *
@@ -18,6 +19,7 @@ import { formatEndpoint } from "../../base/address.ts";
 import { type DialTarget, isTunnel, parseTarget } from "../../base/dial-target.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { familyOf } from "../../base/ip.ts";
+import { allPairsWaitMs } from "../../base/pacing.ts";
 import { type Random, randomFraction } from "../../base/random.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { ConnectionId, SpareAddress } from "../mesh-types.ts";
@@ -49,6 +51,8 @@ const unavailableAfterMs = 8_000;
 const steadyMs = 10_000;
 /** How long the peer with the higher key waits for the other one to dial. */
 const deferenceMs = 1_000;
+/** The longest wait before the first dial to an unreachable peer. It leaves room for the usual patience and deference. */
+const firstDialWaitMsMax = 2_500;
 /**
  * How often a suspended target is checked. A failing address from a join token is suspended while its host is reached
  * at another address, and is dialled again once that host is lost.
@@ -71,6 +75,8 @@ export interface PeerLocator {
   wasLinked(peer: PeerKey): boolean;
   /** Whether the topology has a route to the peer. */
   reaches(peer: PeerKey): boolean;
+  /** Whether the peer would be reachable without this host's own link to it. */
+  reachesWithout(peer: PeerKey): boolean;
   /** The number of links in the peer's topology record. */
   degreeOf(peer: PeerKey): number;
   /** Whether a route to the peer passes no confined host. */
@@ -234,9 +240,12 @@ export class ConnectionMaker {
 
   /**
    * Makes destinations due at once that had a long back-off because their peer was reachable through other peers, if
-   * that peer is now unreachable.
+   * that peer is now unreachable. Its first dial no longer waits as a shortcut either.
    */
   tryUnreached(now: Millis): void {
+    for (const [peer, destination] of this.#discovered)
+      if (destination.state === "waiting" && destination.failures === 0 && !this.#known.reaches(peer))
+        destination.dueAt = Math.min(destination.dueAt, now + firstDialWaitMsMax);
     for (const destination of [...this.destinations, ...this.#spares.destinations])
       if (
         restsWhileReached(now, destination) &&
@@ -571,7 +580,9 @@ export class ConnectionMaker {
   }
 
   #deference(peer: PeerKey): number {
-    return randomFraction(this.#random) * 200 + (this.#self < peer ? 0 : deferenceMs);
+    const isShortcut = this.#known.reachesWithoutConfined(peer) && this.#known.reachesWithout(peer);
+    const shortcutMs = isShortcut ? allPairsWaitMs(this.#connected.size) : 0;
+    return shortcutMs + randomFraction(this.#random) * (200 + shortcutMs) + (this.#self < peer ? 0 : deferenceMs);
   }
 }
 

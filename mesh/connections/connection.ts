@@ -8,8 +8,7 @@
  * The handshake is TLS, then both ends' proofs, then their hellos. introductions.ts decides when our hello is sent, and
  * whether the peer's hello is acceptable. Between `authenticated` and `active` the mesh decides whether it wants the
  * connection. Gossip flows only on an active connection, and heartbeat.ts decides when silence ends it. When this
- * router wakes up late, the mesh extends the deadlines by the delay, so that a host that is starved of CPU time does
- * not blame its neighbours.
+ * router gets too little CPU time, the mesh extends the deadlines by the time lost (starvation.ts).
  */
 
 import type { Endpoint } from "../../base/address.ts";
@@ -19,6 +18,7 @@ import { failed, ok, type Result } from "../../base/error.ts";
 import { type HostId, type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { isLoopback, parseIp, unmapped } from "../../base/ip.ts";
 import { datagramLink, tunnelLink } from "../../base/link-address.ts";
+import { allPairsWaitMs } from "../../base/pacing.ts";
 import { printable } from "../../base/printable.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
@@ -78,7 +78,8 @@ export type Received =
 
 /**
  * The time limit of each of the handshake's two stages: until the peer's proof, and from there until both ends accept.
- * The measured round-trip time extends the limit, but never for an inbound connection that is not yet authenticated.
+ * The measured round-trip time extends the limit. So does the size of the mesh, because a handshake often comes while
+ * all hosts are busy with a new one. Neither does for an inbound connection that is not yet authenticated.
  */
 const handshakeMs = 10_000;
 const backlogBytesMax = 32 * 1_048_576;
@@ -117,6 +118,8 @@ export interface ConnectionDeps {
   readonly ownAddresses: () => readonly string[];
   /** The round trip of this host's slowest connection. */
   readonly slowestMs: () => Millis;
+  /** The number of hosts in the topology. */
+  readonly hosts: () => number;
   readonly budgets: NeighbourBudgets;
   setPaused(connection: Connection, isPaused: boolean): void;
   write(connection: Connection, bytes: Uint8Array): void;
@@ -440,7 +443,7 @@ export class Connection {
     return admitted !== undefined;
   }
 
-  /** Postpones the deadlines by the time that this router woke up late, so that the peer is not blamed for it. */
+  /** Postpones the deadlines by the time that this router has lost, so that the peer is not blamed for it. */
   extendDeadline(byMs: number): void {
     this.#deadline += byMs;
     this.#stageSince += byMs;
@@ -454,7 +457,9 @@ export class Connection {
   #nextStage(now: Millis): void {
     if (now > this.#stageSince) this.heartbeat.roundTrip.sample(now - this.#stageSince);
     this.#stageSince = now;
-    this.#deadline = now + handshakeMs + this.heartbeat.marginMs;
+    const isStranger = !this.outbound && this.remote === undefined;
+    this.#deadline =
+      now + handshakeMs + this.heartbeat.marginMs + (isStranger ? 0 : allPairsWaitMs(this.#deps.hosts()));
   }
 
   /**

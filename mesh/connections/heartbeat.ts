@@ -7,6 +7,7 @@
  */
 import { RoundTrip } from "../../base/round-trip.ts";
 import { type Millis, never } from "../../base/time.ts";
+import { stalledMs } from "../starvation.ts";
 
 /**
  * The keepalive intervals, which are below the idle timeouts of proxies and NATs.
@@ -136,10 +137,11 @@ export class Heartbeat {
     return "ping";
   }
 
-  /** Postpones the deadlines after this router has stalled for `byMs`, so that the peer is not blamed for the delay. */
+  /** Postpones the deadlines by the time that this router has lost, so that the peer is not blamed for the delay. */
   extend(byMs: Millis): void {
     this.#overdueAt += byMs;
     this.#deadAt += byMs;
+    if (byMs <= stalledMs) return;
     // The pong may have arrived at any time while this router was stalled, so it measures neither the round trip nor
     // the peer's clock.
     if (this.#timed !== undefined && this.#isProvisional) this.#measureAgainAt = this.#timed.at;

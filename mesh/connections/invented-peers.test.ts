@@ -79,6 +79,7 @@ describe("dials to peers that never answered", () => {
           locate: (peer) => [{ host: `10.9.${peers.indexOf(peer) >> 8}.${peers.indexOf(peer) & 255}`, port: 6783 }],
           wasLinked: (peer) => answers.has(peer),
           reachesWithoutConfined: () => true,
+          reachesWithout: () => true,
           reaches: () => true,
           degreeOf: () => 0,
         },

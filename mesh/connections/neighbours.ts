@@ -29,12 +29,12 @@ import { introduce, judge } from "./introductions.ts";
 import type { OwnLaunch } from "./launch-proof.ts";
 import { NeighbourBudgets } from "./neighbour-budgets.ts";
 import type { PeerAdmission, Refusal } from "./peer-admission.ts";
-import { RollCall, rollCallHopsMax, type Suspicion } from "./roll-call.ts";
+import { isRollCallCostly, RollCall, rollCallHopsMax, type Suspicion } from "./roll-call.ts";
 
 /** The cap on the estimated round trip. It limits how long a neighbour that reports a false time can make us wait. */
 const roundTripMsMax: Millis = 15_000;
 
-export interface NeighbourDeps extends Pick<ConnectionDeps, "crypto" | "secrets"> {
+export interface NeighbourDeps extends Pick<ConnectionDeps, "crypto" | "secrets" | "hosts"> {
   readonly random: Random;
   readonly members: Pick<MeshMembers, "mayConnect">;
   readonly admission: PeerAdmission;
@@ -270,16 +270,17 @@ export class Neighbours {
   }
 
   /**
-   * Starts a roll call (a mesh-wide liveness check) because a host may be dead, unless there were too many roll calls
-   * lately.
+   * Starts a roll call (a mesh-wide liveness check) because `peer` may be dead, unless there were too many roll calls
+   * lately. A host with many neighbours checks only that peer, if it is one of them.
    */
-  suspect(now: Millis, suspicion: Suspicion): void {
-    if (this.#rollCall.hasBudgetFor(now, suspicion)) this.#callRoll(now);
+  suspect(now: Millis, peer: PeerKey, suspicion: Suspicion): void {
+    if (isRollCallCostly(this.#active.size) && this.#active.has(peer)) this.check(now, peer);
+    else if (this.#rollCall.hasBudgetFor(now, suspicion)) this.#callRoll(now);
   }
 
   /** Starts a roll call (a mesh-wide liveness check), or forwards the call that arrived on the connection `from`. */
   #callRoll(now: Millis, hops = rollCallHopsMax, from?: Connection): void {
-    if (!this.#rollCall.begin(now)) return;
+    if (!this.#rollCall.begin(now, this.#active.size)) return;
     this.#deps.count("roll-call");
     this.#wakeBy(this.#rollCall.wakeAt());
     for (const connection of this.#active.values()) {
@@ -310,8 +311,9 @@ export class Neighbours {
       connection.resumeIfDue(now);
       if (connection.waitsUntil <= now) this.#judge(now, connection);
       else if (connection.wakeAt() <= now && connection.wake(now)) {
-        this.#deps.output({ kind: "neighbour-overdue", peer: (connection.remote as RemoteIdentity).key });
-        this.suspect(now, "overdue");
+        const peer = (connection.remote as RemoteIdentity).key;
+        this.#deps.output({ kind: "neighbour-overdue", peer });
+        this.suspect(now, peer, "overdue");
       }
     }
     this.#duplicates.wake(now);
@@ -328,7 +330,7 @@ export class Neighbours {
     this.#earliest = Math.min(this.#earliest, deadline);
   }
 
-  /** Postpones all deadlines after this router has stalled for `byMs`, so that no peer is blamed for the delay. */
+  /** Postpones all deadlines by the time that this router has lost, so that no peer is blamed for the delay. */
   extendDeadlines(byMs: number): void {
     for (const connection of this.#connections.values()) {
       connection.extendDeadline(byMs);

@@ -8,12 +8,16 @@
  *
  * A bad link raises false alarms without end. So a host starts a call on a suspicion only if there were few calls
  * lately. Every host sees every call, so this budget holds for the whole mesh, whatever its size.
+ *
+ * Among hosts with many neighbours, a call's own pings can make answers late, which would start the next call. So there
+ * a call lasts longer, and only a connection that has timed out starts one.
  */
+import { allPairsWaitMs } from "../../base/pacing.ts";
 import { type Millis, never } from "../../base/time.ts";
 
 /** The hop limit of a roll call. It ends a call that circles over slow links. */
 export const rollCallHopsMax = 12;
-const repeatEveryMs: Millis = 2_500;
+const repeatEveryMsMin: Millis = 2_500;
 const repeats = 2;
 /**
  * For each kind of suspicion, a budget: the suspicion starts a roll call only if there were fewer recent calls than
@@ -26,9 +30,15 @@ const refillMs: Millis = 300_000;
 
 export type Suspicion = keyof typeof budgets;
 
+/** Whether a host has so many neighbours (more than 28) that a mere suspicion does not justify a roll call. */
+export function isRollCallCostly(neighbours: number): boolean {
+  return allPairsWaitMs(neighbours) > repeatEveryMsMin;
+}
+
 export class RollCall {
   begunAt: Millis = -never;
   #repeatAt: Millis = never;
+  #repeatEveryMs = repeatEveryMsMin;
   #repeatsLeft = 0;
   /** The time at which the count of recent roll calls is back at zero. */
   #refilledAt: Millis = -never;
@@ -38,12 +48,13 @@ export class RollCall {
   }
 
   /** Begins a roll call. Returns false if a roll call is already under way. */
-  begin(now: Millis): boolean {
+  begin(now: Millis, neighbours: number): boolean {
     if (this.#repeatsLeft > 0) return false;
     this.begunAt = now;
     this.#refilledAt = Math.min(Math.max(now, this.#refilledAt) + refillMs, now + budgets.overdue * refillMs);
     this.#repeatsLeft = repeats;
-    this.#repeatAt = now + repeatEveryMs;
+    this.#repeatEveryMs = Math.max(repeatEveryMsMin, allPairsWaitMs(neighbours));
+    this.#repeatAt = now + this.#repeatEveryMs;
     return true;
   }
 
@@ -55,7 +66,7 @@ export class RollCall {
   wake(now: Millis): boolean {
     if (now < this.#repeatAt) return false;
     this.#repeatsLeft--;
-    this.#repeatAt = this.#repeatsLeft > 0 ? now + repeatEveryMs : never;
+    this.#repeatAt = this.#repeatsLeft > 0 ? now + this.#repeatEveryMs : never;
     return true;
   }
 }

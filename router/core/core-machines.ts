@@ -75,6 +75,7 @@ export function machinesOf(deps: RouterDeps, options: RouterOptions) {
       random,
       durable,
       decodeCache,
+      cpuWaitMs: deps.cpuWaitMs,
       isConfined: (peer) => members.isConfinedByAdmin(peer),
       secrets: () => members.secrets(),
       nameOf: (peer) => members.nameOf(peer),

@@ -3,6 +3,7 @@
 import type { PeerKey } from "../../base/host-id.ts";
 import type { DurableState, EventOutput, PersistOutput, Wake } from "../../base/machine.ts";
 import type { Random } from "../../base/random.ts";
+import type { Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { DatapathInput, DatapathOptions, DatapathOutput } from "../../datapath/datapath-types.ts";
 import type { ToProcess } from "../../datapath/process-messages.ts";
@@ -26,6 +27,8 @@ export interface RouterDeps {
   readonly random: Random;
   readonly durable: DurableState;
   readonly decodeCache?: DecodeCache | undefined;
+  /** See `MeshDeps`. */
+  readonly cpuWaitMs?: () => Millis;
   /** Checks a shared value before it is accepted. See `SharedValuesDeps`. */
   readonly validateValue?: SharedValuesDeps["validate"];
   /**

@@ -3,7 +3,7 @@
  * one that joins or restarts. Counts do not depend on the machine, unlike the CPU time that they stand for.
  * Any change of the router shifts its random timers, so the budgets are above the highest counts of three seeds.
  */
-import { beforeAll, expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import { LinkGraph } from "../../mesh/routes/link-graph.ts";
 import { MeasuredMesh } from "./events.ts";
@@ -31,8 +31,7 @@ function countCalls<Owner>(owner: Owner, method: keyof Owner) {
 }
 
 /** Plays an event, after which the hosts must agree and must not have logged a warning. */
-function workOf(play: () => void) {
-  const { mesh } = measured;
+function workOf(play: () => void, { mesh } = measured) {
   using signed = countCalls(standInCrypto, "sign");
   using verified = countCalls(standInCrypto, "verify");
   using messages = countCalls(mesh.network, "write");
@@ -95,5 +94,45 @@ test("a restart stays within its budgets, even if all hosts send to the missing 
     pingBytes: 400,
     graphUpdates: 15,
     routeComputations: 13,
+  });
+});
+
+describe("in a full mesh of 32", { timeout: 60_000 }, () => {
+  let large: MeasuredMesh;
+  beforeAll(() => {
+    large = new MeasuredMesh({ hosts: 32, connectionLimit: defaultConnectionLimit, seed: 1 });
+    large.measure("boot");
+  }, 60_000);
+
+  test("three hosts that join a second apart share the others' patches", () => {
+    const work = workOf(() => {
+      for (const index of [32, 33, 34]) {
+        large.mesh.host(index).start();
+        large.mesh.run(1_000);
+      }
+    }, large);
+    expect(work.verified).toBeLessThanOrEqual(90);
+    expect(work.messages).toBeLessThanOrEqual(190);
+  });
+
+  test("a late answer starts no roll call", () => {
+    const { mesh } = large;
+    const isLate = (index: number) => index === 1;
+    const work = workOf(() => {
+      mesh.cut(isLate, true);
+      mesh.host(0).feed({ kind: "check", hosts: [mesh.host(1).identity.key] });
+      mesh.run(4_000);
+      mesh.cut(isLate, false);
+    }, large);
+    expect(work.pingBytes).toBeLessThanOrEqual(1_500);
+  });
+
+  test("all hosts drop a dead one within 20 s of its first use", () => {
+    const { mesh } = large;
+    const dead = mesh.host(1);
+    mesh.cut((index) => index === 1, true);
+    dead.kill();
+    mesh.host(0).feed({ kind: "check", hosts: [dead.identity.key] });
+    expect(mesh.until(() => mesh.converged(), 20_000)).toBe(true);
   });
 });
