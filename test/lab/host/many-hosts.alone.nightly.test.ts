@@ -6,6 +6,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { readSysctl } from "../../../host/devices/sysctl.ts";
+import { idleMegabytesPerDay } from "../../bench/router-cost/metered.ts";
 import { launcher } from "../support/mesh-lab.ts";
 import { founder, ManyHosts, type Usage } from "../support/topologies/many-hosts.ts";
 
@@ -62,15 +63,12 @@ async function expectAllPairsPing(): Promise<void> {
 
 test("hosts join with a token, and connect to all others", { timeout }, async () => {
   const began = performance.now();
-  await mesh.join(bystanders);
+  await mesh.grow([founder], bystanders);
   await mesh.awaitFullMesh([founder, ...bystanders], hosts - 1);
   print(`${bystanders.length} joins: ${((performance.now() - began) / 1_000).toFixed(0)} s`);
   await sleep(aftermathMs);
   const last = mesh.names.slice(-1);
-  await measure("one more join", async () => {
-    await mesh.join(last);
-    await mesh.awaitFullMesh(last, hosts);
-  });
+  await measure("one more join", () => mesh.grow([founder, ...bystanders], last));
 });
 
 test("all pairs of containers ping", { timeout }, async () => {
@@ -83,10 +81,13 @@ test("all pairs of containers ping", { timeout }, async () => {
 
 test("all pairs ping after the founder's router has crashed", { timeout }, async () => {
   await measure("weave status on the founder", () => mesh.weave(founder, "status"));
-  await measure("the founder's router restarts", async () => {
-    await mesh.crashRouter(founder);
-    await mesh.awaitFullMesh([founder], hosts);
-  });
+  await measure("the founder's router restarts", () =>
+    mesh.favouring([founder], async () => {
+      await mesh.crashRouter(founder);
+      await mesh.awaitFullMesh([founder], hosts);
+      await mesh.awaitLinks(founder, hosts);
+    }),
+  );
   await expectAllPairsPing();
 });
 
@@ -104,14 +105,26 @@ test("the others carry on while the founder has no power, and all pairs ping aft
     expect(await mesh.unansweredPings(["h2"], mesh.names)).toEqual([`h2 to ${founder}`]);
     await mesh.awaitFullMesh(others, hosts - 1);
   });
-  await measure("the founder boots", async () => {
-    await mesh.boot(founder);
-    await mesh.awaitFullMesh([founder], hosts);
-  });
+  await measure("the founder boots", () =>
+    mesh.favouring([founder], async () => {
+      await mesh.boot(founder);
+      await mesh.awaitFullMesh([founder], hosts);
+      await mesh.awaitLinks(founder, hosts);
+    }),
+  );
   await expectAllPairsPing();
   const warnings = mesh.names.flatMap((host) => mesh.warnings(host));
   print(`warnings: ${JSON.stringify(countsOf(warnings))}`);
   expect(warnings.filter((name) => name.startsWith("gossip-"))).toEqual([]);
+});
+
+test("an idle host with --conn-limit 4 pays only for those peers", { timeout }, async () => {
+  const host = mesh.names.at(-1) as string;
+  await mesh.weave(host, "set", "conn-limit=4");
+  const megabytes = await idleMegabytesPerDay(mesh, host);
+  print(`an idle host with --conn-limit 4: ${megabytes.toFixed(1)} MB a day`);
+  expect(megabytes).toBeLessThan(10);
+  expect(await mesh.unansweredPings(mesh.names, [host])).toEqual([]);
 });
 
 function countsOf(names: readonly string[]): Record<string, number> {

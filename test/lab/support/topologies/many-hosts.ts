@@ -5,7 +5,8 @@
  *
  * The benchmark runs older packages here too, so this file uses only long-standing commands and routes.
  */
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
+import { setPriority } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { WeaveClient } from "../../../../api/client.ts";
@@ -30,6 +31,10 @@ export type Usage = Readonly<Record<"cpuMs" | "writtenBytes" | "receivedBytes" |
 
 /** More concurrent joins would only share the same cores. */
 const joinsAtOnce = 3;
+/** From this size on, the work of all hosts for several joins would hold up handshakes beyond their time limit. */
+const singlyFrom = 20;
+/** The weight of 28 ordinary processes. */
+const favouredNiceness = -15;
 const pingersAtOnce = 4;
 const waitMsMax = 300_000;
 
@@ -96,6 +101,41 @@ export class ManyHosts implements AsyncDisposable {
     );
   }
 
+  /**
+   * Joins hosts to a full mesh of `members` in groups, and waits after each group until all links are published. The
+   * other hosts' work would otherwise pile up on this machine's few cores.
+   */
+  async grow(members: readonly string[], hosts: readonly string[]): Promise<void> {
+    for (let joined = 0; joined < hosts.length; ) {
+      const group = hosts.slice(joined, joined + (members.length + joined < singlyFrom ? joinsAtOnce : 1));
+      joined += group.length;
+      const all = [...members, ...hosts.slice(0, joined)];
+      await this.favouring([founder, ...group], async () => {
+        await this.join(group);
+        await this.awaitFullMesh(group, all.length);
+        await this.awaitLinks(group[0] as string, all.length);
+      });
+    }
+  }
+
+  /**
+   * Gives the routers of `hosts` a larger share of the processors while `work` runs. A host that joins or restarts has
+   * a handshake with every other host, and the founder relays for it meanwhile. On a machine of its own it would not have to share its processor with them.
+   */
+  async favouring<T>(hosts: readonly string[], work: () => Promise<T>): Promise<T> {
+    const setAll = (niceness: number) => {
+      for (const host of hosts) this.#setNiceness(host, niceness);
+    };
+    // The routers may not have started yet.
+    const timer = setInterval(() => setAll(favouredNiceness), 200);
+    try {
+      return await work();
+    } finally {
+      clearInterval(timer);
+      setAll(0);
+    }
+  }
+
   /** Kills the router. Its supervisor starts another one. */
   async crashRouter(host: string): Promise<void> {
     await killAndWait([(await recordOf(this.routerPid(host))) ?? []].flat());
@@ -124,6 +164,18 @@ export class ManyHosts implements AsyncDisposable {
         if (performance.now() > deadline) throw new Error(`${host} is not in a full mesh of ${count}: ${problem}`);
         await sleep(500, undefined, { signal: this.#signal });
       }
+  }
+
+  /** Waits until `host` knows all links of a full mesh of `count` hosts. */
+  async awaitLinks(host: string, count: number): Promise<void> {
+    const deadline = performance.now() + waitMsMax;
+    for (;;) {
+      const { peers } = await this.client(host).call("GET /v1/status");
+      const behind = peers.filter(({ connections }) => connections.length < count - 1).map(({ name }) => name);
+      if (behind.length === 0) return;
+      if (performance.now() > deadline) throw new Error(`${host} lacks links of ${behind.join(", ")}`);
+      await sleep(1_000, undefined, { signal: this.#signal });
+    }
   }
 
   /** Pings once from each container of `sources` to each of `targets`. Returns the pairs without an answer within 5 s. */
@@ -170,6 +222,19 @@ export class ManyHosts implements AsyncDisposable {
     const request = { lab: this.#lab.name, member: host, command: "sh", args };
     const { status, stderr } = await labRun(request, { timeoutMs: waitMsMax });
     if (status !== 0) throw new Error(`cannot mount a tmpfs on ${host}: ${stderr}`);
+  }
+
+  #setNiceness(host: string, niceness: number): void {
+    try {
+      // A router writes its own process id only when it has started, so it is found through its supervisor.
+      const pid = Number(readFileSync(join(hostNamed(this.#lab, host).folder, "run/supervisor.pid"), "utf8"));
+      for (const child of readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").match(/\d+/g) ?? [])
+        setPriority(Number(child), niceness);
+      // With autogroups, the scheduler compares whole sessions first (sched(7)).
+      writeFileSync(`/proc/${pid}/autogroup`, `${niceness}`);
+    } catch {
+      // The router is not running, or the kernel has no autogroups.
+    }
   }
 
   async #pidsOf(host: string): Promise<readonly number[]> {
