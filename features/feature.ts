@@ -147,7 +147,7 @@ export interface FeatureContext extends MeshContext {
 export interface MeshRevisions {
   /** Hosts have joined or left, or their rights have changed, such as the node role. */
   readonly members: Input<number>;
-  /** Hosts have become reachable or unreachable (`MeshContext.present`). */
+  /** Hosts have become reachable or unreachable (`MeshContext.present`), or stale or no longer stale. */
   readonly present: Input<number>;
   /** Addresses of the mesh have changed their owning host (`IpamStatus.addressOwners`). */
   readonly owners: Input<number>;

@@ -65,6 +65,8 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
   #overlayDue = false;
   readonly #overlayPacing = new Pacing(overlayPacing);
   #present: ReadonlySet<PeerKey> = new Set();
+  /** The present hosts whose control connection is lost. */
+  #stale: ReadonlySet<PeerKey> = new Set();
   /** The hosts in the topology when `contacts-changed` last reported them. */
   #known: ReadonlySet<PeerKey> = new Set();
   /** The address owners and rights last sent to the datapath. `#rights` is reset to undefined when it is outdated. */
@@ -250,12 +252,16 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
     this.#overlayDue = false;
     const present = presentIn(view);
     this.#overlayPacing.took(now, present.size);
-    if (present.size !== this.#present.size || [...present].some((peer) => !this.#present.has(peer))) {
+    const stale = new Set([...present].filter((peer) => view.peers.get(peer)?.stale));
+    const havePeersChanged = present.symmetricDifference(this.#present).size > 0;
+    if (havePeersChanged) {
       this.#present = present;
       const input = { kind: "peers", present } as const;
       for (const to of ["members", "founding", "ipam", "survey"] as const) this.#inner.push({ to, input });
-      this.#inner.push({ to: "shell-later", input: { kind: "present-changed" } });
     }
+    if (havePeersChanged || stale.symmetricDifference(this.#stale).size > 0)
+      this.#inner.push({ to: "shell-later", input: { kind: "present-changed" } });
+    this.#stale = stale;
     if (view.peers.size !== this.#known.size || [...view.peers.keys()].some((peer) => !this.#known.has(peer))) {
       this.#known = new Set(view.peers.keys());
       this.#inner.push(contactsChanged);

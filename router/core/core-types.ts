@@ -106,7 +106,7 @@ export type RouterOutput =
   | { readonly kind: "ring-known" }
   /** The topology has changed, and the datapath has its new peers. */
   | { readonly kind: "overlay-changed" }
-  /** Hosts became reachable or unreachable. */
+  /** Hosts became reachable or unreachable, or a present host lost or regained its control connection. */
   | { readonly kind: "present-changed" }
   /** The targets, the hosts that have answered at them, or the set of hosts in the topology may have changed. */
   | { readonly kind: "contacts-changed" }
