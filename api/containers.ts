@@ -3,6 +3,7 @@
  */
 import * as v from "valibot";
 import { wholeNumber } from "../base/json/schema.ts";
+import { AllowlistOwner } from "./allowlists.ts";
 import { about, integer, ipv4, type Json, labels, requestListOf, word } from "./schema.ts";
 
 /** A list of address requests. `address-notation.ts` checks their syntax. */
@@ -67,6 +68,7 @@ export const ContainerView = v.object({
   network: v.optional(about(v.string(), "The name of the container's network. Absent for the default network.")),
   hostInterface: about(v.nullable(v.string()), "The host's end of the interface. Null if the interface is gone."),
   closed: v.optional(about(v.boolean(), "No packet passes until the container's labels are known.")),
+  allowlists: v.optional(about(v.array(AllowlistOwner), "The egress allowlists that restrict the container.")),
   mac: v.nullable(v.string()),
   addresses: about(v.array(v.string()), "With the prefix length: `10.32.0.1/13`."),
   ipv6: v.array(v.string()),

@@ -166,6 +166,8 @@ export const apiErrors = {
    * network.
    */
   NETWORK_REFUSED: "refused",
+  /** The container or network has no allowlist, or the list lacks the entry. Facts: container, network or entry. */
+  ALLOWLIST_UNKNOWN: "unknown",
   /** This host does not serve discovery for the network. Facts: network. */
   DISCOVERY_UNKNOWN: "unknown",
   /** This host or the named host may not use the network, or a limit is reached. Facts: network. */

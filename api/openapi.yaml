@@ -1282,6 +1282,19 @@ paths:
                     anyOf: [{type: string}, {type: "null"}]
                     description: The host's end of the interface. Null if the interface is gone.
                   closed: {type: boolean, description: No packet passes until the container's labels are known.}
+                  allowlists:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        scope:
+                          enum: [container, host, mesh]
+                          type: string
+                          description: "`container`: one container's own list. `host`: a network's list on this host. `mesh`: a network's list on
+                            all hosts, which an admin has signed."
+                        name: {type: string, description: The name of the container or of the network.}
+                      required: [scope, name]
+                    description: The egress allowlists that restrict the container.
                   mac: {anyOf: [{type: string}, {type: "null"}]}
                   addresses: {type: array, items: {type: string}, description: "With the prefix length: `10.32.0.1/13`."}
                   ipv6: {type: array, items: {type: string}}
@@ -1403,6 +1416,111 @@ paths:
                 required: [changed]
         default:
           description: Failure, NETWORK_IN_USE, NETWORK_REFUSED
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/allowlists:
+    get:
+      summary: List the egress allowlists of this host's containers and networks
+      parameters:
+        - name: container
+          in: query
+          required: false
+          description: Only the lists that apply to this container.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: array
+                items:
+                  type: object
+                  properties:
+                    scope:
+                      enum: [container, host, mesh]
+                      type: string
+                      description: "`container`: one container's own list. `host`: a network's list on this host. `mesh`: a network's list on
+                        all hosts, which an admin has signed."
+                    name: {type: string, description: The name of the container or of the network.}
+                    entries:
+                      type: array
+                      items: {type: string}
+                      description: The allowed destinations, such as `*.example.org:443`.
+                    initial:
+                      anyOf: [{type: array, items: {type: string}}, {type: "null"}]
+                      description: The entries in the label `weave.egress`. Null for a list of the mesh.
+                    containers:
+                      type: array
+                      items: {type: string}
+                      description: The running containers of this host to which the list applies.
+                  required: [scope, name, entries, initial, containers]
+        default:
+          description: Failure, CONTAINER_UNKNOWN
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/allowlists/edit:
+    post:
+      summary: Add entries to a list, or remove them. The answer comes when the kernel enforces the new list
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                container:
+                  type: string
+                  minLength: 1
+                  maxLength: 4096
+                  description: The name or id of a container. Give either this field or `network`.
+                network:
+                  type: string
+                  minLength: 1
+                  maxLength: 4096
+                  description: The name of a network that has a list on this host.
+                add:
+                  type: array
+                  items: {type: string, minLength: 1, maxLength: 4096}
+                  maxItems: 1000
+                  default: []
+                remove:
+                  type: array
+                  items: {type: string, minLength: 1, maxLength: 4096}
+                  maxItems: 1000
+                  default: []
+              required: []
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  scope:
+                    enum: [container, host, mesh]
+                    type: string
+                    description: "`container`: one container's own list. `host`: a network's list on this host. `mesh`: a network's list on
+                      all hosts, which an admin has signed."
+                  name: {type: string, description: The name of the container or of the network.}
+                  entries:
+                    type: array
+                    items: {type: string}
+                    description: The allowed destinations, such as `*.example.org:443`.
+                  initial:
+                    anyOf: [{type: array, items: {type: string}}, {type: "null"}]
+                    description: The entries in the label `weave.egress`. Null for a list of the mesh.
+                  containers:
+                    type: array
+                    items: {type: string}
+                    description: The running containers of this host to which the list applies.
+                  changed: {type: boolean}
+                  warnings:
+                    type: array
+                    items: {type: string}
+                    description: Why the edit does less than it seems to, such as another list that still denies an entry.
+                required: [scope, name, entries, initial, containers, changed, warnings]
+        default:
+          description: Failure, CONTAINER_UNKNOWN, ALLOWLIST_UNKNOWN, NETWORK_REFUSED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/services:
     get:
@@ -1643,7 +1761,7 @@ paths:
                                           ]
                                         type: string
                                         description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                          `egress_label`: the sender's label weave.egress does not permit it.
+                                          `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
                                           `labels_unknown`: the container is cut off until its labels are known.
                                           `spoofed`: a container used a source address or a role that it was not given.
                                           `forged_source`: its source address cannot come from that interface or that
@@ -1696,7 +1814,7 @@ paths:
                                     ]
                                   type: string
                                   description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                    `egress_label`: the sender's label weave.egress does not permit it.
+                                    `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
                                     `labels_unknown`: the container is cut off until its labels are known. `spoofed`: a
                                     container used a source address or a role that it was not given. `forged_source`:
                                     its source address cannot come from that interface or that program. `isolated`:
@@ -1824,7 +1942,7 @@ paths:
                                           ]
                                         type: string
                                         description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                          `egress_label`: the sender's label weave.egress does not permit it.
+                                          `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
                                           `labels_unknown`: the container is cut off until its labels are known.
                                           `spoofed`: a container used a source address or a role that it was not given.
                                           `forged_source`: its source address cannot come from that interface or that
@@ -1894,7 +2012,7 @@ paths:
                                         ]
                                       type: string
                                       description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                        `egress_label`: the sender's label weave.egress does not permit it.
+                                        `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
                                         `labels_unknown`: the container is cut off until its labels are known.
                                         `spoofed`: a container used a source address or a role that it was not given.
                                         `forged_source`: its source address cannot come from that interface or that
@@ -2025,7 +2143,7 @@ paths:
                                           ]
                                         type: string
                                         description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                          `egress_label`: the sender's label weave.egress does not permit it.
+                                          `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
                                           `labels_unknown`: the container is cut off until its labels are known.
                                           `spoofed`: a container used a source address or a role that it was not given.
                                           `forged_source`: its source address cannot come from that interface or that
@@ -2167,7 +2285,7 @@ paths:
                                             ]
                                           type: string
                                           description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                            `egress_label`: the sender's label weave.egress does not permit it.
+                                            `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
                                             `labels_unknown`: the container is cut off until its labels are known.
                                             `spoofed`: a container used a source address or a role that it was not
                                             given. `forged_source`: its source address cannot come from that interface
@@ -2220,7 +2338,7 @@ paths:
                                       ]
                                     type: string
                                     description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                      `egress_label`: the sender's label weave.egress does not permit it.
+                                      `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
                                       `labels_unknown`: the container is cut off until its labels are known. `spoofed`:
                                       a container used a source address or a role that it was not given.
                                       `forged_source`: its source address cannot come from that interface or that
@@ -2349,7 +2467,7 @@ paths:
                                             ]
                                           type: string
                                           description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                            `egress_label`: the sender's label weave.egress does not permit it.
+                                            `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
                                             `labels_unknown`: the container is cut off until its labels are known.
                                             `spoofed`: a container used a source address or a role that it was not
                                             given. `forged_source`: its source address cannot come from that interface
@@ -2419,7 +2537,7 @@ paths:
                                           ]
                                         type: string
                                         description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                          `egress_label`: the sender's label weave.egress does not permit it.
+                                          `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
                                           `labels_unknown`: the container is cut off until its labels are known.
                                           `spoofed`: a container used a source address or a role that it was not given.
                                           `forged_source`: its source address cannot come from that interface or that
@@ -2550,7 +2668,7 @@ paths:
                                             ]
                                           type: string
                                           description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                            `egress_label`: the sender's label weave.egress does not permit it.
+                                            `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
                                             `labels_unknown`: the container is cut off until its labels are known.
                                             `spoofed`: a container used a source address or a role that it was not
                                             given. `forged_source`: its source address cannot come from that interface
@@ -2761,7 +2879,7 @@ paths:
                                           ]
                                         type: string
                                         description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                          `egress_label`: the sender's label weave.egress does not permit it.
+                                          `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
                                           `labels_unknown`: the container is cut off until its labels are known.
                                           `spoofed`: a container used a source address or a role that it was not given.
                                           `forged_source`: its source address cannot come from that interface or that
@@ -2814,7 +2932,7 @@ paths:
                                     ]
                                   type: string
                                   description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                    `egress_label`: the sender's label weave.egress does not permit it.
+                                    `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
                                     `labels_unknown`: the container is cut off until its labels are known. `spoofed`: a
                                     container used a source address or a role that it was not given. `forged_source`:
                                     its source address cannot come from that interface or that program. `isolated`:
@@ -2942,7 +3060,7 @@ paths:
                                           ]
                                         type: string
                                         description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                          `egress_label`: the sender's label weave.egress does not permit it.
+                                          `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
                                           `labels_unknown`: the container is cut off until its labels are known.
                                           `spoofed`: a container used a source address or a role that it was not given.
                                           `forged_source`: its source address cannot come from that interface or that
@@ -3012,7 +3130,7 @@ paths:
                                         ]
                                       type: string
                                       description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                        `egress_label`: the sender's label weave.egress does not permit it.
+                                        `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
                                         `labels_unknown`: the container is cut off until its labels are known.
                                         `spoofed`: a container used a source address or a role that it was not given.
                                         `forged_source`: its source address cannot come from that interface or that
@@ -3143,7 +3261,7 @@ paths:
                                           ]
                                         type: string
                                         description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                          `egress_label`: the sender's label weave.egress does not permit it.
+                                          `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
                                           `labels_unknown`: the container is cut off until its labels are known.
                                           `spoofed`: a container used a source address or a role that it was not given.
                                           `forged_source`: its source address cannot come from that interface or that
@@ -3285,7 +3403,7 @@ paths:
                                             ]
                                           type: string
                                           description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                            `egress_label`: the sender's label weave.egress does not permit it.
+                                            `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
                                             `labels_unknown`: the container is cut off until its labels are known.
                                             `spoofed`: a container used a source address or a role that it was not
                                             given. `forged_source`: its source address cannot come from that interface
@@ -3338,7 +3456,7 @@ paths:
                                       ]
                                     type: string
                                     description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                      `egress_label`: the sender's label weave.egress does not permit it.
+                                      `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
                                       `labels_unknown`: the container is cut off until its labels are known. `spoofed`:
                                       a container used a source address or a role that it was not given.
                                       `forged_source`: its source address cannot come from that interface or that
@@ -3467,7 +3585,7 @@ paths:
                                             ]
                                           type: string
                                           description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                            `egress_label`: the sender's label weave.egress does not permit it.
+                                            `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
                                             `labels_unknown`: the container is cut off until its labels are known.
                                             `spoofed`: a container used a source address or a role that it was not
                                             given. `forged_source`: its source address cannot come from that interface
@@ -3537,7 +3655,7 @@ paths:
                                           ]
                                         type: string
                                         description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                          `egress_label`: the sender's label weave.egress does not permit it.
+                                          `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
                                           `labels_unknown`: the container is cut off until its labels are known.
                                           `spoofed`: a container used a source address or a role that it was not given.
                                           `forged_source`: its source address cannot come from that interface or that
@@ -3668,7 +3786,7 @@ paths:
                                             ]
                                           type: string
                                           description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                            `egress_label`: the sender's label weave.egress does not permit it.
+                                            `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
                                             `labels_unknown`: the container is cut off until its labels are known.
                                             `spoofed`: a container used a source address or a role that it was not
                                             given. `forged_source`: its source address cannot come from that interface
@@ -6135,6 +6253,19 @@ components:
           anyOf: [{type: string}, {type: "null"}]
           description: The host's end of the interface. Null if the interface is gone.
         closed: {type: boolean, description: No packet passes until the container's labels are known.}
+        allowlists:
+          type: array
+          items:
+            type: object
+            properties:
+              scope:
+                enum: [container, host, mesh]
+                type: string
+                description: "`container`: one container's own list. `host`: a network's list on this host. `mesh`: a network's list on
+                  all hosts, which an admin has signed."
+              name: {type: string, description: The name of the container or of the network.}
+            required: [scope, name]
+          description: The egress allowlists that restrict the container.
         mac: {anyOf: [{type: string}, {type: "null"}]}
         addresses: {type: array, items: {type: string}, description: "With the prefix length: `10.32.0.1/13`."}
         ipv6: {type: array, items: {type: string}}
@@ -6246,6 +6377,19 @@ components:
           anyOf: [{type: string}, {type: "null"}]
           description: The host's end of the interface. Null if the interface is gone.
         closed: {type: boolean, description: No packet passes until the container's labels are known.}
+        allowlists:
+          type: array
+          items:
+            type: object
+            properties:
+              scope:
+                enum: [container, host, mesh]
+                type: string
+                description: "`container`: one container's own list. `host`: a network's list on this host. `mesh`: a network's list on
+                  all hosts, which an admin has signed."
+              name: {type: string, description: The name of the container or of the network.}
+            required: [scope, name]
+          description: The egress allowlists that restrict the container.
         mac: {anyOf: [{type: string}, {type: "null"}]}
         addresses: {type: array, items: {type: string}, description: "With the prefix length: `10.32.0.1/13`."}
         ipv6: {type: array, items: {type: string}}
@@ -6692,21 +6836,22 @@ components:
                   ]
                 type: string
                 description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                  `egress_label`: the sender's label weave.egress does not permit it. `labels_unknown`: the container is
-                  cut off until its labels are known. `spoofed`: a container used a source address or a role that it was
-                  not given. `forged_source`: its source address cannot come from that interface or that program.
-                  `isolated`: networks are separate. `not_exposed`: only weave expose and routes connect the mesh with a
-                  host and its other networks. `no_gateway`: no announced route allows it, or a published port or a
-                  service has no container. `private_client`: a client of a published port has a private address and
-                  needs --masquerade, or has no return route by its interface. `local_only`: its protocol or address
-                  must stay on one host or link. `loop`: it would circle, or carry a tunnel inside itself. `confined`:
-                  an admin has confined a host to other networks or routes. `no_route`: the sender or its host has no
-                  route to the destination. `no_return_route`: the client's packets arrive, but the replies are lost.
-                  The server is not protected. `no_address`: the sender has no address of the destination's IP family.
-                  `no_receiver`: no container or host has the destination address. `host_facts`: it depends on facts
-                  that a host has not reported. `enforcement`: a host should deny it, but is not known to enforce the
-                  rules. `cluster_policies`: it depends on a Kubernetes cluster whose policies or Services this host
-                  does not know. `lan_port`: one end may be a device behind a LAN port, which no record lists."
+                  `egress_label`: an allowlist of the sender (weave.egress) does not allow it. `labels_unknown`: the
+                  container is cut off until its labels are known. `spoofed`: a container used a source address or a
+                  role that it was not given. `forged_source`: its source address cannot come from that interface or
+                  that program. `isolated`: networks are separate. `not_exposed`: only weave expose and routes connect
+                  the mesh with a host and its other networks. `no_gateway`: no announced route allows it, or a
+                  published port or a service has no container. `private_client`: a client of a published port has a
+                  private address and needs --masquerade, or has no return route by its interface. `local_only`: its
+                  protocol or address must stay on one host or link. `loop`: it would circle, or carry a tunnel inside
+                  itself. `confined`: an admin has confined a host to other networks or routes. `no_route`: the sender
+                  or its host has no route to the destination. `no_return_route`: the client's packets arrive, but the
+                  replies are lost. The server is not protected. `no_address`: the sender has no address of the
+                  destination's IP family. `no_receiver`: no container or host has the destination address.
+                  `host_facts`: it depends on facts that a host has not reported. `enforcement`: a host should deny it,
+                  but is not known to enforce the rules. `cluster_policies`: it depends on a Kubernetes cluster whose
+                  policies or Services this host does not know. `lan_port`: one end may be a device behind a LAN port,
+                  which no record lists."
               policies:
                 type: array
                 items: {type: string}
@@ -6838,9 +6983,9 @@ components:
             ]
           type: string
           description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-            `egress_label`: the sender's label weave.egress does not permit it. `labels_unknown`: the container is cut
-            off until its labels are known. `spoofed`: a container used a source address or a role that it was not
-            given. `forged_source`: its source address cannot come from that interface or that program. `isolated`:
+            `egress_label`: an allowlist of the sender (weave.egress) does not allow it. `labels_unknown`: the container
+            is cut off until its labels are known. `spoofed`: a container used a source address or a role that it was
+            not given. `forged_source`: its source address cannot come from that interface or that program. `isolated`:
             networks are separate. `not_exposed`: only weave expose and routes connect the mesh with a host and its
             other networks. `no_gateway`: no announced route allows it, or a published port or a service has no
             container. `private_client`: a client of a published port has a private address and needs --masquerade, or
@@ -7405,21 +7550,22 @@ components:
                   ]
                 type: string
                 description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                  `egress_label`: the sender's label weave.egress does not permit it. `labels_unknown`: the container is
-                  cut off until its labels are known. `spoofed`: a container used a source address or a role that it was
-                  not given. `forged_source`: its source address cannot come from that interface or that program.
-                  `isolated`: networks are separate. `not_exposed`: only weave expose and routes connect the mesh with a
-                  host and its other networks. `no_gateway`: no announced route allows it, or a published port or a
-                  service has no container. `private_client`: a client of a published port has a private address and
-                  needs --masquerade, or has no return route by its interface. `local_only`: its protocol or address
-                  must stay on one host or link. `loop`: it would circle, or carry a tunnel inside itself. `confined`:
-                  an admin has confined a host to other networks or routes. `no_route`: the sender or its host has no
-                  route to the destination. `no_return_route`: the client's packets arrive, but the replies are lost.
-                  The server is not protected. `no_address`: the sender has no address of the destination's IP family.
-                  `no_receiver`: no container or host has the destination address. `host_facts`: it depends on facts
-                  that a host has not reported. `enforcement`: a host should deny it, but is not known to enforce the
-                  rules. `cluster_policies`: it depends on a Kubernetes cluster whose policies or Services this host
-                  does not know. `lan_port`: one end may be a device behind a LAN port, which no record lists."
+                  `egress_label`: an allowlist of the sender (weave.egress) does not allow it. `labels_unknown`: the
+                  container is cut off until its labels are known. `spoofed`: a container used a source address or a
+                  role that it was not given. `forged_source`: its source address cannot come from that interface or
+                  that program. `isolated`: networks are separate. `not_exposed`: only weave expose and routes connect
+                  the mesh with a host and its other networks. `no_gateway`: no announced route allows it, or a
+                  published port or a service has no container. `private_client`: a client of a published port has a
+                  private address and needs --masquerade, or has no return route by its interface. `local_only`: its
+                  protocol or address must stay on one host or link. `loop`: it would circle, or carry a tunnel inside
+                  itself. `confined`: an admin has confined a host to other networks or routes. `no_route`: the sender
+                  or its host has no route to the destination. `no_return_route`: the client's packets arrive, but the
+                  replies are lost. The server is not protected. `no_address`: the sender has no address of the
+                  destination's IP family. `no_receiver`: no container or host has the destination address.
+                  `host_facts`: it depends on facts that a host has not reported. `enforcement`: a host should deny it,
+                  but is not known to enforce the rules. `cluster_policies`: it depends on a Kubernetes cluster whose
+                  policies or Services this host does not know. `lan_port`: one end may be a device behind a LAN port,
+                  which no record lists."
               policies:
                 type: array
                 items: {type: string}

@@ -5,6 +5,7 @@
  */
 
 import * as v from "valibot";
+import { allowlistRoutes } from "./allowlists.ts";
 import { announcedRoutes } from "./announced-routes.ts";
 import { barrierRoutes } from "./barrier.ts";
 import { clusterRoutes } from "./cluster.ts";
@@ -367,6 +368,7 @@ export const routes = {
     errors: ["CONTAINER_UNKNOWN", "DETACH_REFUSED"],
   },
   ...networkRoutes,
+  ...allowlistRoutes,
   ...serviceRoutes,
   ...decisionRoutes,
   "POST /v1/expose": {

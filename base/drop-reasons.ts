@@ -5,7 +5,7 @@
 export const dropReasons = {
   policy_egress: "a policy of the sender forbids it",
   policy_ingress: "a policy of the receiver forbids it",
-  egress_label: "the sender's label weave.egress does not permit it",
+  egress_label: "an allowlist of the sender (weave.egress) does not allow it",
   labels_unknown: "the container is cut off until its labels are known",
   spoofed: "a container used a source address or a role that it was not given",
   forged_source: "its source address cannot come from that interface or that program",

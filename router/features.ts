@@ -14,14 +14,14 @@ import type { RunPaths } from "../api/paths.ts";
 import type { ReadyView } from "../api/status.ts";
 import type { Cidr } from "../base/address.ts";
 import { cached } from "../base/cached.ts";
+import { Variable } from "../base/input.ts";
 import { LateValues } from "../base/late.ts";
 import { cniFeature } from "../cni/feature.ts";
 import { allowlistsContribution } from "../features/allowlists/decision.ts";
-import { HostAllowlists } from "../features/allowlists/feature.ts";
+import { AllowlistEnforcer } from "../features/allowlists/feature.ts";
 import { NodeRole } from "../features/cluster/feature.ts";
 import { intrudersFeature } from "../features/cluster/intruders.ts";
 import { confinementFeature } from "../features/confinement/feature.ts";
-import { allowlistOf } from "../features/containers/allowlist.ts";
 import { Containers } from "../features/containers/containers.ts";
 import { containersContribution } from "../features/containers/decision.ts";
 import { Directory } from "../features/containers/directory.ts";
@@ -29,6 +29,7 @@ import type { EndpointTable } from "../features/containers/endpoint-table.ts";
 import { ExposedFlag } from "../features/containers/exposed-flag.ts";
 import { FloatingAddresses } from "../features/containers/floating.ts";
 import { containersHandlers } from "../features/containers/handlers.ts";
+import { HostAllowlists } from "../features/containers/host-allowlists.ts";
 import { HostRecord } from "../features/containers/host-record.ts";
 import { overlayOfRouter } from "../features/containers/overlay.ts";
 import { ownerBy, routeOwner } from "../features/containers/owners.ts";
@@ -121,7 +122,7 @@ export function featuresOf(
   const lateSelectedLabels = late.add<SelectedLabels>("the selected labels");
   const lateRoutes = late.add<ReturnType<typeof routesFeature>>("the routes");
   const lateFlows = late.add<HostFlows>("the flows");
-  const lateAllowlists = late.add<HostAllowlists>("the allowlists");
+  const lateAllowlists = late.add<AllowlistEnforcer>("the allowlists");
   const lateServices = late.add<Services>("the services");
   const lateDiscoverySockets = late.add<ReturnType<typeof discoverySocketFeature>>("the discovery sockets");
   const lateNodeRole = late.add<NodeRole>("the node role");
@@ -159,8 +160,9 @@ export function featuresOf(
   };
   const record = new HostRecord({ ...context, isExposed, testedKeys }, table, storedNames, stored);
   const directory = new Directory(context, record);
+  const lists = new HostAllowlists({ ...context, table, stored, meshLists: new Variable(new Map()) });
   const containers = new Containers(
-    { ...context, networks, table, record, stored, storedNames },
+    { ...context, networks, table, record, stored, storedNames, allowlists: lists },
     config.dns.domain,
     platform.containers,
   );
@@ -313,15 +315,19 @@ export function featuresOf(
     config.countFlows,
   );
   lateFlows.set(flows);
-  const allowlists = new HostAllowlists({
+  const allowlists = new AllowlistEnforcer({
     ...context,
+    lists,
+    stored,
+    directory,
+    networksRead: () => containers.refreshNetworks(),
     names,
     platform: platform.allowlists,
     serviceRange: config.serviceRange,
     hasNamesInPolicy: (row) => policy.permitsByName(row),
     filterBridgedFrames: () => policy.filterBridgedFrames(),
     domain: config.dns.domain,
-    hadAllowlists: stored.existing().some(allowlistOf),
+    hadAllowlists: lists.ofContainers().length + lists.ofNetworks().length > 0,
     refusedName: (row, name) => flows.refusedName(row, name),
   });
   lateAllowlists.set(allowlists);

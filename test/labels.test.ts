@@ -11,7 +11,7 @@ import { assertEnforceable } from "../features/containers/allowlist.ts";
 import { changesOf } from "../features/containers/attach-request.ts";
 import { settingsOf } from "../features/containers/settings.ts";
 import { ineffectivePodLabelError, type LabelPlace, weaveLabels } from "../features/containers/weave-labels.ts";
-import { networkOf as podmanNetworkOf } from "../features/podman/call.ts";
+import { networkOf as podmanNetworkOf, runtimeNetworkOf } from "../features/podman/call.ts";
 import { readObjects } from "../features/policy/objects/read-objects.ts";
 import { ownLabelsOf } from "../host/runtimes/container-labels.ts";
 import { keepPod } from "../kube/policy-objects.ts";
@@ -47,7 +47,10 @@ const readers: Readonly<Record<LabelPlace, (labels: Labels) => object>> = {
   // Kubernetes allows neither commas nor slashes in the value of a label.
   podLabel: (labels) => admitPod({ labels: Object.fromEntries(Object.keys(labels).map((key) => [key, "a"])) }),
   podAnnotation: (annotations) => admitPod({ annotations }),
-  network: (labels) => podmanNetworkOf({ name: "jobs", labels }),
+  network: (labels) => ({
+    ...podmanNetworkOf({ name: "jobs", labels }),
+    ...runtimeNetworkOf({ name: "jobs", labels }),
+  }),
 };
 const places = Object.keys(readers) as LabelPlace[];
 
@@ -87,7 +90,10 @@ test("policies can select the labels of other software, and an image may have th
 });
 
 test("weave.egress is rejected where another label or --no-dns would defeat it", () => {
-  const start = (labels: Labels, hasDns: boolean) => () => assertEnforceable("job", settingsOf(labels), hasDns);
+  const start = (labels: Labels, hasDns: boolean) => () => {
+    const { allowlist: entries = [], allowed } = settingsOf(labels);
+    assertEnforceable("job", { scope: "container", name: "job", entries }, { allowed, hasDns });
+  };
   expect(start({ "weave.egress": "example.org" }, false)).toThrow(/weave\.egress.*without --no-dns/);
   expect(start({ "weave.egress": "", "weave.allow-address": "10.32.9.1" }, true)).toThrow("Remove weave.allow-address");
   expect(start({ "weave.egress": "example.org" }, true)).not.toThrow();

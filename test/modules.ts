@@ -219,8 +219,8 @@ export const modules: Readonly<Record<string, Module>> = {
     ],
   },
   "features/allowlists": {
-    job: "the label weave.egress: a container reaches only the names and networks that it lists",
-    imports: ["features/containers", "features/dns", "features/policy"],
+    job: "egress allowlists: a container reaches only the names and networks that its lists allow",
+    imports: ["features/containers", "features/dns", "features/networks", "features/policy"],
   },
   "features/multicast": {
     job: "which hosts listen to which multicast groups",

@@ -6,8 +6,8 @@ import type { Input } from "../../base/input.ts";
 import type { Clock, Millis } from "../../base/time.ts";
 import { addressesOn, type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import type { EndpointsView } from "../feature.ts";
+import type { Check } from "./permissions.ts";
 import type { AllowlistsPlatform } from "./platform.ts";
-import type { Permissions } from "./rules.ts";
 
 interface Deps {
   readonly clock: Pick<Clock, "now">;
@@ -25,7 +25,7 @@ export class AddressReuse {
   readonly #deps: Deps;
   readonly #rows: Input<readonly EndpointRow[]>;
   /** The last permissions of recently stopped containers, by the addresses that no other container has taken since. */
-  readonly #ended = new Map<string, { readonly permissions: Permissions; readonly until: Millis }>();
+  readonly #ended = new Map<string, { readonly checks: readonly Check[]; readonly until: Millis }>();
   /** The uses of an address (`useOf`) for which no conntrack entry of a previous user is left. */
   #cleared: ReadonlySet<string> = new Set();
 
@@ -59,20 +59,20 @@ export class AddressReuse {
   }
 
   /** Remembers a container's last permissions for those of its addresses that no container has any more. */
-  release({ addresses, permissions }: { readonly addresses: readonly string[]; readonly permissions: Permissions }) {
+  release({ addresses, checks }: { readonly addresses: readonly string[]; readonly checks: readonly Check[] }) {
     const now = this.#deps.clock.now();
     for (const [address, { until }] of this.#ended) if (until < now) this.#ended.delete(address);
     const free = new Set(addresses).difference(new Set(this.#deps.endpoints.all().flatMap(sourcesOf)));
-    for (const address of free) this.#ended.set(address, { permissions, until: now + keptAfterEndMs });
+    for (const address of free) this.#ended.set(address, { checks, until: now + keptAfterEndMs });
   }
 
-  /** Returns the permissions of the stopped container that had this address last, if it had an allowlist. */
-  endedPermissions(address: string): Permissions | undefined {
+  /** Returns the lists of the stopped container that had this address last, if it was restricted. */
+  endedChecks(address: string): readonly Check[] | undefined {
     const ended = this.#ended.get(address);
-    return ended !== undefined && this.#deps.clock.now() <= ended.until ? ended.permissions : undefined;
+    return ended !== undefined && this.#deps.clock.now() <= ended.until ? ended.checks : undefined;
   }
 
-  /** Returns the addresses for which `endedPermissions` may have a result. */
+  /** Returns the addresses for which `endedChecks` may have a result. */
   endedAddresses(): readonly string[] {
     return [...this.#ended.keys()];
   }

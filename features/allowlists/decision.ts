@@ -1,11 +1,12 @@
 /** Describes the rules of the label `weave.egress` (rules.ts) to `decide`. */
 import * as v from "valibot";
+import { AllowlistOwner, allowlistName } from "../../api/allowlists.ts";
 import type { Parsed } from "../../api/schema.ts";
 import { type DomainPattern, matchesDomain } from "../../base/domain-pattern.ts";
 import { familyOf, type Ip } from "../../base/ip.ts";
 import { isPublicAddress } from "../../base/public-address.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
-import { egressLabel } from "../containers/allowlist.ts";
+import { allowCommand, restrictionText } from "../containers/allowlist.ts";
 import type { Hop } from "../decision/connection.ts";
 import { factFields } from "../decision/interface-facts.ts";
 import { type Endpoint, meshState } from "../decision/mesh.ts";
@@ -16,12 +17,13 @@ import { permits } from "./permissions.ts";
 const { address, prefix, name, list } = factFields;
 const port = v.optional(factFields.port);
 
-/** The permissions of one container, which may have stopped a moment ago. */
+/** What one list allows one container, which may have stopped a moment ago. */
 export type AllowlistFacts = Parsed<typeof AllowlistFacts>;
 const AllowlistFacts = v.object({
   /** The addresses from which the container sends. */
   sources: list(address),
-  /** The label's names. Their present addresses are in `permissions`. */
+  list: v.object({ scope: AllowlistOwner.entries.scope, name }),
+  /** The list's names. Their present addresses are in `permissions`. */
   names: list(v.object({ name, port })),
   permissions: v.object({
     networks: list(v.object({ network: prefix, port })),
@@ -30,39 +32,41 @@ const AllowlistFacts = v.object({
 });
 
 const allowlistFacts = new HostFacts<readonly AllowlistFacts[]>("allowlists", list(AllowlistFacts), "admins");
-/** The addresses of the containers that have the label. Unlike their permissions, they show nothing about their peers. */
+/** The addresses of the restricted containers. Unlike their permissions, they show nothing about their peers. */
 const restrictedFacts = new HostFacts<readonly string[]>("allowlisted", list(address), "members");
 
 const model: Model = {
   check(snapshot, hop) {
     const { host, entry, original } = hop;
-    // A pod cannot have the label. The rules match the address before NAT, which a recorded translation has lost.
+    // The rules match the address before NAT, which a recorded translation has lost.
     const client = senderAt(hop);
-    if (client === undefined || client.isPod || hop.translatedBy === "recorded") return undefined;
+    if (client === undefined || hop.translatedBy === "recorded") return undefined;
     if (entry.kind === "container" && original.destination === linkLocalAddress) return undefined;
     const all = snapshot.facts(host.key, allowlistFacts);
     if (all === undefined) {
       const restricted = snapshot.facts(host.key, restrictedFacts);
-      if (restricted === undefined) return missingFacts(host, `whether ${client.name} has the label ${egressLabel}`);
-      const hasLabel = client.addresses.some((own) => restricted.includes(own));
-      return hasLabel ? missingFacts(host, `the label ${egressLabel} of ${client.name}`) : undefined;
+      if (restricted === undefined) return missingFacts(host, `whether ${client.name} has an allowlist`);
+      const isRestricted = client.addresses.some((own) => restricted.includes(own));
+      return isRestricted ? missingFacts(host, `the allowlists of ${client.name}`) : undefined;
     }
-    const own = all.find(({ sources }) => client.addresses.some((own) => sources.includes(own)));
+    const lists = all.filter(({ sources }) => client.addresses.some((own) => sources.includes(own)));
+    const [own] = lists;
     if (own === undefined) return undefined;
     if (entry.kind === "outside")
       return denied(
         "egress_label",
         host,
-        `${client.name} has the label ${egressLabel}, which blocks the networks of its runtime`,
+        `${restrictionText(client.name, own.list)}, which blocks the networks of its runtime`,
         "Use only networks with the driver weave",
       );
     if (!client.isRecorded && !own.sources.includes(original.source))
       return denied(
         "egress_label",
         host,
-        `${client.name} has the label ${egressLabel}, so it may send only from its own addresses`,
+        `${restrictionText(client.name, own.list)}, so it may send only from its own addresses`,
       );
-    return isPermitted(snapshot, own, hop) ? undefined : refusal(snapshot, own, client, hop);
+    const denying = lists.filter((facts) => !isPermitted(snapshot, facts, hop));
+    return denying.length === 0 ? undefined : refusal(snapshot, denying, client, hop);
   },
 
   portBoundaries(snapshot, host) {
@@ -94,7 +98,7 @@ function isPermitted(snapshot: Snapshot, { names, permissions }: AllowlistFacts,
   return permits({ ...permissions, addresses }, destination, protocol && { protocol, port });
 }
 
-function refusal(snapshot: Snapshot, { names }: AllowlistFacts, client: Endpoint, hop: Hop) {
+function refusal(snapshot: Snapshot, denying: readonly AllowlistFacts[], client: Endpoint, hop: Hop) {
   const { destination, protocol, port } = hop.original;
   const mesh = snapshot.get(meshState);
   const isPublic = isPublicAddress(destination as Ip, mesh.ranges);
@@ -104,17 +108,22 @@ function refusal(snapshot: Snapshot, { names }: AllowlistFacts, client: Endpoint
   const literal = hasPort && familyOf(destination) === "IPv6" ? `[${destination}]` : destination;
   const server = mesh.endpointAt(destination);
   const wanted = `${resolved ?? server?.name ?? literal}${hasPort ? `:${port}` : ""}`;
-  const isUnresolved = isPublic && resolved === undefined && names.length > 0;
+  const isUnresolved = isPublic && resolved === undefined && denying.some(({ names }) => names.length > 0);
+  const owners = denying.map(({ list }) => (list.scope === "container" ? client.name : allowlistName(list)));
+  // The rules see a replica's address, and only the service's name also covers later replicas.
+  const entry = hop.connection.to === destination ? wanted : `SERVICE${hasPort ? `:${port}` : ""}`;
+  const commands = denying.map(
+    ({ list }) => `on ${list.scope === "mesh" ? "an admin" : hop.host.name}: ${allowCommand(list, entry)}`,
+  );
   return denied(
     "egress_label",
     hop.host,
-    `the label ${egressLabel} of ${client.name} does not allow ${wanted}${isUnresolved ? ". Its names allow only the addresses that the container has received from DNS" : ""}`,
-    // The rules see a replica's address, and only the service's name also covers later replicas.
-    `Add ${hop.connection.to === destination ? wanted : "the service's name"} to the label, and create the container again`,
+    `the allowlist of ${owners.join(" and of ")} does not allow ${wanted}${isUnresolved ? ". Its names allow only the addresses that the container has received from DNS" : ""}`,
+    `Run ${commands.join(" and ")}`,
   );
 }
 
 export function allowlistsContribution(read: () => readonly AllowlistFacts[]): Contribution {
-  const readRestricted = () => read().flatMap(({ sources }) => sources);
+  const readRestricted = () => [...new Set(read().flatMap(({ sources }) => sources))];
   return { model, readings: [allowlistFacts.from(read), restrictedFacts.from(readRestricted)] };
 }

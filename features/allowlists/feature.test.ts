@@ -4,13 +4,15 @@
  */
 import { decode, encode } from "dns-packet";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { Variable } from "../../base/input.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { parseAllowlist } from "../containers/allowlist.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
+import { HostAllowlists } from "../containers/host-allowlists.ts";
 import { a, b, domain, MemoryMesh, rowOf } from "../containers/testing/memory-mesh.ts";
 import { MeshNames } from "../dns/mesh-names.ts";
 import { MemoryDnsPlatform, noHooks, noPaths } from "../dns/testing/memory-platform.ts";
-import { HostAllowlists } from "./feature.ts";
+import { AllowlistEnforcer } from "./feature.ts";
 import { permits } from "./permissions.ts";
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] }));
@@ -22,9 +24,10 @@ const https = { protocol: "TCP", port: 443 } as const;
 const pass = (ms = 0) => vi.advanceTimersByTimeAsync(ms);
 
 /** Whether the facts for `decide` restrict the sender, and do not permit HTTPS to this address. */
-function refuses(allowlists: HostAllowlists, from: string, to: string): boolean {
-  const own = allowlists.facts().find(({ sources }) => sources.includes(from));
-  return own !== undefined && !permits(own.permissions, to, https);
+function refuses(allowlists: AllowlistEnforcer, from: string, to: string): boolean {
+  return allowlists
+    .facts()
+    .some(({ sources, permissions }) => sources.includes(from) && !permits(permissions, to, https));
 }
 
 function restricted(id: string, address: string, ...entries: string[]): EndpointRow {
@@ -80,8 +83,14 @@ async function launch(...adopted: EndpointRow[]) {
   const kernel = modelKernel();
   const forgetConnections = vi.fn(async (_address: string) => {});
   const filterBridgedFrames = vi.fn(async () => {});
-  const allowlists: HostAllowlists = new HostAllowlists({
+  const stored = { get: () => undefined, existing: () => [] };
+  const lists = new HostAllowlists({ ...host.context, table: host.table, stored, meshLists: new Variable(new Map()) });
+  const allowlists: AllowlistEnforcer = new AllowlistEnforcer({
     ...host.context,
+    lists,
+    stored,
+    directory: host.directory,
+    networksRead: async () => {},
     kernel: { ...host.context.kernel, set: kernel.set },
     platform: { forgetConnections },
     names,

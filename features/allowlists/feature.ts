@@ -1,7 +1,8 @@
 /**
- * Enforces the label `weave.egress`, a container's *allowlist* of destinations. Maintains the nftables rules of each
- * container with an allowlist, and filters its DNS queries.
+ * Enforces egress allowlists. Maintains the nftables rules of each container to which a list applies, and filters its DNS
+ * queries.
  */
+import { allowlistName } from "../../api/allowlists.ts";
 import { apiError } from "../../api/error.ts";
 import type { Cidr } from "../../base/address.ts";
 import type { Controller } from "../../base/controller.ts";
@@ -9,23 +10,40 @@ import { derived, type Input, Revision } from "../../base/input.ts";
 import { IpSet } from "../../base/ip-set.ts";
 import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
+import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import { type Attachment, identityOf, startsClosed } from "../../host/containers/attachment.ts";
 import { everyMsWhile, type Task } from "../../host/system/periodic.ts";
-import { allowlistOf, assertEnforceable, egressLabel } from "../containers/allowlist.ts";
-import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import {
+  type Allowlist,
+  type AppliedAllowlist,
+  assertEnforceable,
+  egressLabel,
+  restrictionText,
+} from "../containers/allowlist.ts";
+import type { DirectoryView } from "../containers/directory.ts";
+import { addressesOn, type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import type { HostAllowlists } from "../containers/host-allowlists.ts";
+import type { StoredContainers } from "../containers/stored-containers.ts";
 import type { MeshNames } from "../dns/mesh-names.ts";
 import { resolutionsMax } from "../dns/resolutions.ts";
 import { ResolvedRules } from "../dns/resolved-rules.ts";
 import { type Feature, type FeatureContext, rowsOf } from "../feature.ts";
+import { numberOf } from "../networks/network.ts";
 import { AddressReuse, sourcesOf } from "./address-reuse.ts";
 import type { AllowlistFacts } from "./decision.ts";
-import { permissionsOf } from "./permissions.ts";
+import { allowlistHandlers } from "./edits.ts";
+import { type Check, permissionsOf, type Sources } from "./permissions.ts";
 import type { AllowlistsPlatform } from "./platform.ts";
 import { AllowlistScreen, type ScreenDeps } from "./query-screen.ts";
-import { allowlistTables, type OwnRules, ownRules, type Permissions, type Sender } from "./rules.ts";
+import { allowlistTables, type OwnRules, ownRules, type Sender } from "./rules.ts";
 
-interface Deps extends Pick<FeatureContext, "kernel" | "event" | "controllers">, ScreenDeps {
+interface Deps extends Pick<FeatureContext, "kernel" | "event" | "controllers">, Omit<ScreenDeps, "listsOf"> {
+  readonly lists: HostAllowlists;
+  readonly stored: Pick<StoredContainers, "existing">;
+  readonly directory: Pick<DirectoryView, "all" | "revision">;
+  /** Resolves when `lists` has those of the networks that the runtimes have now. Never rejects. */
+  networksRead(): Promise<unknown>;
   readonly names: MeshNames;
   readonly platform: AllowlistsPlatform;
   /** The range of this host's service addresses. */
@@ -39,47 +57,54 @@ interface Deps extends Pick<FeatureContext, "kernel" | "event" | "controllers">,
   filterBridgedFrames(): Promise<void>;
 }
 
-/** A container with an allowlist. */
+/** A container to which at least one list applies. */
 interface Restricted {
   readonly rows: readonly EndpointRow[];
-  /** The addresses of the mesh's names in its allowlist. `inMesh` has all of them in one string, to detect changes. */
+  readonly lists: readonly (AppliedAllowlist & { readonly neighbours: readonly string[] })[];
+  /** The addresses of the mesh's names in its lists. */
   readonly replicas: ReadonlyMap<string, readonly string[]>;
-  readonly inMesh: string;
+  /** Changes whenever `lists` or `replicas` do. */
+  readonly version: string;
 }
 
 /** The rules of one container, with the rows and the version from which they were computed. */
 interface Plan extends Sender, OwnRules {
   readonly rows: readonly EndpointRow[];
   readonly version: string | undefined;
-  readonly permissions: Permissions;
-  readonly derive: ReturnType<typeof permissionsOf>;
+  readonly checks: readonly Check[];
 }
 
 /** How often br_netfilter is checked. The kernel does not announce that another program has unloaded it. */
 const checkBridgesEveryMs: Millis = 1_000;
 const overflowShownMs: Millis = 3_600_000;
 
-export class HostAllowlists implements Feature {
+export class AllowlistEnforcer implements Feature {
   readonly name = "allowlists";
   readonly warningKind = "policy";
   readonly tasks: readonly Task[];
+  readonly handlers: ReturnType<typeof allowlistHandlers>;
   readonly screen: AllowlistScreen;
   readonly rules: ResolvedRules;
   readonly #deps: Deps;
-  /** The containers that have an allowlist, by container id. */
+  /** The restricted containers, by container id. */
   readonly #restricted: Input<ReadonlyMap<string, Restricted>>;
   readonly #bridges: Controller;
   readonly #bridgeChecks = new Revision();
   readonly #reuse: AddressReuse;
   /** The rules that were last sent to the kernel, by container id. */
   #plans: ReadonlyMap<string, Plan> = new Map();
+  /** Caches `permissionsOf` for the entries of each list. */
+  readonly #derivers = new WeakMap<Allowlist, ReturnType<typeof permissionsOf>>();
   #reported: ReadonlySet<string> = new Set();
 
   constructor(deps: Deps) {
     this.#deps = deps;
     const { index, resolvedNames } = deps.names.server;
-    const rows = derived({ all: rowsOf(deps.endpoints) }, ({ all }) => all.filter(allowlistOf), areSameItems);
-    this.#restricted = derived({ rows, names: index.revision }, ({ rows }) => restrictedAmong(rows, deps.names));
+    const lists = deps.lists.revision;
+    const restrictedRows = (all: readonly EndpointRow[]) => all.filter((row) => deps.lists.isRestricted(row));
+    const rows = derived({ all: rowsOf(deps.endpoints), lists }, ({ all }) => restrictedRows(all), areSameItems);
+    const inputs = { rows, lists, names: index.revision, directory: deps.directory.revision };
+    this.#restricted = derived(inputs, ({ rows }) => restrictedAmong(rows, deps));
     this.rules = new ResolvedRules(deps, {
       name: `the rules of the label ${egressLabel}`,
       rows,
@@ -97,7 +122,14 @@ export class HostAllowlists implements Feature {
     const everyMs = everyMsWhile(checkBridgesEveryMs, rows, ({ length }) => length > 0);
     this.tasks = [{ everyMs, run: async () => this.#bridgeChecks.advance() }];
     this.#reuse = new AddressReuse(deps, rows);
-    this.screen = new AllowlistScreen(deps, (address) => this.#permissionsAt(address) !== undefined);
+    this.screen = new AllowlistScreen({ ...deps, listsOf: (row) => this.#restrictedOf(row)?.lists ?? [] }, (address) =>
+      this.#hasRules(address),
+    );
+    this.handlers = allowlistHandlers({
+      ...deps,
+      assertEnforceable: (list) => this.#assertEnforceable(list.name, list, undefined),
+      applied: () => this.#applied(),
+    });
   }
 
   async begin(): Promise<void> {
@@ -106,45 +138,52 @@ export class HostAllowlists implements Feature {
     this.screen.begin();
   }
 
-  /** Refuses a container whose allowlist this host could not enforce. @throws NETWORK_REFUSED */
+  /** Refuses a container whose lists this host could not enforce. @throws NETWORK_REFUSED */
   async admit(row: Attachment & Partial<Pick<EndpointRow, "description" | "name">>): Promise<void> {
-    const allowlist = allowlistOf(row);
-    if (allowlist === undefined) return;
-    const refusal = (text: string) =>
-      apiError("NETWORK_REFUSED", `${row.name} has the label ${egressLabel}, ${text}`, { container: row.containerId });
-    const isOfPlugin = (attachment: Attachment) =>
-      startsClosed(attachment) && identityOf(attachment) === identityOf(row);
-    if (![row, ...this.#deps.endpoints.all()].some(isOfPlugin))
-      throw refusal(
-        "which must hold from the container's start. Create the container on a network with the driver weave",
-      );
+    // A port of Docker or podman stays closed until the container's labels are known, and is admitted again then.
+    if (startsClosed(row) && row.description === undefined) return;
+    const siblings = this.#deps.endpoints.all().filter((other) => identityOf(other) === identityOf(row));
+    const lists = this.#deps.lists.of([row, ...siblings]);
+    const name = row.name ?? row.containerId;
+    const [first] = lists;
+    if (first !== undefined && ![row, ...siblings].some(startsClosed)) {
+      const text = `${restrictionText(name, first)}, which must hold from the container's start. Create the container on a Docker or podman network with the driver weave`;
+      throw apiError("NETWORK_REFUSED", text, { container: row.containerId });
+    }
+    for (const list of lists) this.#assertEnforceable(name, list, row.allowed);
+  }
+
+  #assertEnforceable(container: string, list: AppliedAllowlist, allowed: readonly string[] | undefined): void {
     const serviceAddresses = IpSet.of([this.#deps.serviceRange]);
-    for (const entry of allowlist)
-      if ("network" in entry && serviceAddresses.covers(entry.network))
-        throw refusal(
-          `whose entry ${entry.network} is in the service range. It would permit nothing, because the label applies to the replica's own address. List the service's name`,
-        );
-    const hasDns = this.#deps.names.servedDomain() !== undefined;
-    assertEnforceable(row.name ?? row.containerId, { allowlist, allowed: row.allowed }, hasDns);
+    for (const entry of list.entries)
+      if ("network" in entry && serviceAddresses.covers(entry.network)) {
+        const text = `the entry ${entry.network} in the allowlist of ${allowlistName(list)} is in the service range. It would allow nothing, because lists apply to the replica's own address. List the service's name`;
+        throw apiError("NETWORK_REFUSED", text, { container });
+      }
+    assertEnforceable(container, list, { allowed, hasDns: this.#deps.names.servedDomain() !== undefined });
   }
 
   /**
-   * Resolves when the container's allowlist, if it has one, is enforced.
+   * Resolves when the container's lists, if it has any, are enforced.
    * @throws HOST_NFTABLES_REFUSED, HOST_REQUIREMENT_MISSING
    */
   async prepare(row: Attachment): Promise<void> {
     const current = this.#deps.endpoints.get(row.hostInterface);
-    if (current === undefined || allowlistOf(current) === undefined) return;
-    await this.#start();
-    await Promise.all([this.#bridges.applied(), this.rules.controller.applied()]);
+    if (current === undefined || !this.#deps.lists.isRestricted(current)) return;
+    await this.#applied();
     await this.#reuse.clearConnections(idOf(current));
   }
 
+  async #applied(): Promise<void> {
+    await this.#start();
+    await Promise.all([this.#bridges.applied(), this.rules.controller.applied()]);
+  }
+
   warnings(): readonly string[] {
-    const { clock, names, endpoints, hasNamesInPolicy } = this.#deps;
+    const { clock, names, endpoints, lists, hasNamesInPolicy } = this.#deps;
     const overflowing = endpoints.all().flatMap((row) => {
       const at = names.server.resolvedNames.of(row).overflowedAt;
-      if (at === undefined || clock.now() - at > overflowShownMs || !(allowlistOf(row) ?? hasNamesInPolicy(row)))
+      if (at === undefined || clock.now() - at > overflowShownMs || !(lists.isRestricted(row) || hasNamesInPolicy(row)))
         return [];
       return `the container ${row.name} got more than ${resolutionsMax} addresses by DNS within a minute, so connections to the oldest are refused until it queries their names again. Permit their networks too, not only their names`;
     });
@@ -153,14 +192,20 @@ export class HostAllowlists implements Feature {
 
   /** Returns the permissions that were last sent to the kernel, and those of containers that have just stopped. */
   facts(): readonly AllowlistFacts[] {
-    const running = Array.from(this.#plans.values(), ({ addresses, rows, permissions }) => {
-      const names = (allowlistOf(rows[0]) ?? []).filter((entry) => "name" in entry);
-      return { sources: addresses, names, permissions };
+    const factsOf = (sources: readonly string[], { list: { scope, name, entries }, permissions }: Check) => ({
+      sources,
+      list: { scope, name },
+      names: entries.filter((entry) => "name" in entry),
+      permissions,
     });
-    const ended = this.#reuse.endedAddresses().flatMap((address) => {
-      const permissions = this.#reuse.endedPermissions(address);
-      return permissions === undefined ? [] : { sources: [address], names: [], permissions };
-    });
+    const running = [...this.#plans.values()].flatMap(({ addresses, checks }) =>
+      checks.map((check) => factsOf(addresses, check)),
+    );
+    const ended = this.#reuse
+      .endedAddresses()
+      .flatMap((address) =>
+        (this.#reuse.endedChecks(address) ?? []).map((check) => ({ ...factsOf([address], check), names: [] })),
+      );
     return [...running, ...ended];
   }
 
@@ -170,19 +215,19 @@ export class HostAllowlists implements Feature {
     await Promise.all(unstarted.map((controller) => controller.start()));
   }
 
+  #restrictedOf(row: EndpointRow): Restricted | undefined {
+    return this.#deps.lists.isRestricted(row) ? this.#restricted.get().get(idOf(row)) : undefined;
+  }
+
   #versionOf(row: EndpointRow): string | undefined {
-    if (allowlistOf(row) === undefined) return undefined;
-    const { revision } = this.#deps.names.server.resolvedNames.of(row);
-    return `${revision} ${this.#restricted.get().get(idOf(row))?.inMesh}`;
+    const restricted = this.#restrictedOf(row);
+    return restricted && `${this.#deps.names.server.resolvedNames.of(row).revision} ${restricted.version}`;
   }
 
-  #planAt(address: string): Plan | undefined {
-    return [...this.#plans.values()].find(({ addresses }) => addresses.includes(address));
-  }
-
-  /** Returns the permissions of the container with an allowlist that has this address, or had it a moment ago. */
-  #permissionsAt(address: string): Permissions | undefined {
-    return this.#planAt(address)?.permissions ?? this.#reuse.endedPermissions(address);
+  /** Whether a restricted container has this address, or had it a moment ago. */
+  #hasRules(address: string): boolean {
+    const isRunning = [...this.#plans.values()].some(({ addresses }) => addresses.includes(address));
+    return isRunning || this.#reuse.endedChecks(address) !== undefined;
   }
 
   #write(): Promise<void> {
@@ -195,18 +240,21 @@ export class HostAllowlists implements Feature {
   }
 
   /** Computes a container's rules in O(its addresses). If nothing has changed, it returns `before`. */
-  #plan({ rows, replicas }: Restricted, before: Plan | undefined): Plan {
+  #plan({ rows, lists, replicas }: Restricted, before: Plan | undefined): Plan {
     const { names } = this.#deps;
     const first = rows[0] as EndpointRow;
     const version = this.#versionOf(first);
     const kept = before !== undefined && areSameItems(before.rows, rows) ? before : undefined;
     if (kept !== undefined && kept.version === version) return kept;
-    const derive = kept?.derive ?? permissionsOf(allowlistOf(first) ?? []);
-    const permissions = derive({
+    const sources: Sources = {
       inMesh: (name) => replicas.get(name) ?? [],
       resolutions: names.server.resolvedNames.of(first).all(),
       isOwn: (address) => names.isOwn(address),
       isPublic: (address) => names.isPublic(address),
+    };
+    const checks = lists.map(({ neighbours, ...list }) => {
+      const derive = getOrCreate(this.#derivers, list.entries, () => permissionsOf(list.entries));
+      return { list, permissions: derive({ ...sources, neighbours }) };
     });
     const key = first.hostInterface;
     const ports = rows.flatMap(({ hostInterface, egressInterface }) => [
@@ -214,16 +262,27 @@ export class HostAllowlists implements Feature {
       ...(egressInterface ? [egressInterface.port] : []),
     ]);
     const addresses = rows.flatMap(sourcesOf);
-    const computed = { version, permissions, derive, ...ownRules(key, permissions) };
+    const computed = {
+      version,
+      checks,
+      ...ownRules(
+        key,
+        checks.map(({ permissions }) => permissions),
+      ),
+    };
     return { key, ports, addresses, rows: kept?.rows ?? rows, ...computed };
   }
 
   #ownNetworkWarnings(): readonly string[] {
-    return [...this.#restricted.get().values()].flatMap(({ rows }) => {
-      const { name, description, ownNetworks = [] } = rows.find((row) => row.ownNetworks?.length) ?? {};
+    return [...this.#restricted.get().values()].flatMap(({ rows, lists: [list] }) => {
+      const { name = "", description, ownNetworks = [] } = rows.find((row) => row.ownNetworks?.length) ?? rows[0] ?? {};
+      const subject = `the container ${restrictionText(name, list as AppliedAllowlist)}`;
+      // The network got its list after the container was attached.
+      if (!rows.some(startsClosed))
+        return `${subject}, but did not start on a Docker or podman network with the driver weave, so its DNS queries can bypass the list. Create it again on such a network, or detach it`;
       return ownNetworks.map(
         ({ name: network }) =>
-          `the container ${name} has the label ${egressLabel}, but is also on the network ${network}, where weave cannot enforce the label. Rules inside the container block that network, but not for raw sockets. Run ${description?.runtime} network disconnect ${network} ${name}`,
+          `${subject}, but is also on the network ${network}, where weave cannot enforce it. Rules inside the container block that network, but not for raw sockets. Run ${description?.runtime} network disconnect ${network} ${name}`,
       );
     });
   }
@@ -236,13 +295,32 @@ export class HostAllowlists implements Feature {
   }
 }
 
-/** Groups interfaces with an allowlist by container, and looks up the mesh's names that each container may reach. */
-function restrictedAmong(all: readonly EndpointRow[], names: MeshNames): ReadonlyMap<string, Restricted> {
+/** Groups restricted interfaces by container, and looks up the addresses in the mesh that each container may reach. */
+function restrictedAmong(all: readonly EndpointRow[], deps: Deps): ReadonlyMap<string, Restricted> {
+  const found = new Map<string, readonly string[]>();
+  const neighboursOf = (list: AppliedAllowlist) =>
+    getOrCreate(found, allowlistName(list), () => boundBy(list, all, deps.directory));
   return new Map(
     Array.from(Map.groupBy(all, idOf), ([id, rows]) => {
-      const named = (allowlistOf(rows[0]) ?? []).filter((entry) => "name" in entry);
-      const replicas = new Map(named.map(({ name }) => [name, names.replicasOf(name, rows)]));
-      return [id, { rows, replicas, inMesh: [...replicas.values()].join(" ") }];
+      const lists = deps.lists
+        .of(rows)
+        .map((list) => ({ ...list, neighbours: list.scope === "container" ? [] : neighboursOf(list) }));
+      const named = lists.flatMap(({ entries }) => entries.filter((entry) => "name" in entry));
+      const replicas = new Map(named.map(({ name }) => [name, deps.names.replicasOf(name, rows)]));
+      const addresses = [...replicas.values(), ...lists.map(({ neighbours }) => neighbours)];
+      return [id, { rows, lists, replicas, version: `${deps.lists.revision.get()} ${addresses.join(" ")}` }];
     }),
   );
+}
+
+/**
+ * Returns the addresses, on the list's network, of the containers that a network's list binds. A list of this host does
+ * not bind the network's containers on other hosts. They could relay traffic to anywhere, so they are left out.
+ */
+function boundBy({ scope, name }: AppliedAllowlist, rows: readonly EndpointRow[], directory: Deps["directory"]) {
+  const number = numberOf(name);
+  const here = rows.filter(({ network }) => network === number).flatMap(addressesOn);
+  const entries = scope === "mesh" ? directory.all() : [];
+  const anywhere = entries.filter(({ kind, network }) => kind === "container" && network === number);
+  return [...new Set([...here, ...anywhere.flatMap(({ addresses }) => addresses)])];
 }

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { Ip } from "../../base/ip.ts";
 import { isPublicAddress } from "../../base/public-address.ts";
-import { parseAllowlist } from "../containers/allowlist.ts";
+import { type AppliedAllowlist, parseAllowlist } from "../containers/allowlist.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Service } from "../policy/verdict.ts";
 import { entriesFor, permissionsOf, permits } from "./permissions.ts";
@@ -53,11 +53,15 @@ test.each([
   );
 });
 
-function screenOf(hadAllowlists = false) {
-  const rows = [
-    { hostInterface: "job", description: { fromLabels: { allowlist } } },
-    { hostInterface: "free" },
-  ] as unknown as readonly [EndpointRow, EndpointRow];
+const own: AppliedAllowlist = { scope: "container", name: "job", entries: allowlist };
+const ofNetwork: AppliedAllowlist = {
+  scope: "host",
+  name: "jobs",
+  entries: parseAllowlist(["*.example.org", "example.net"]),
+};
+
+function screenOf(hadAllowlists = false, lists: readonly AppliedAllowlist[] = [own]) {
+  const rows = [{ hostInterface: "job" }, { hostInterface: "free" }] as unknown as readonly [EndpointRow, EndpointRow];
   const state = { now: 0, refused: [] as string[] };
   const endpoints = {
     all: () => rows,
@@ -65,7 +69,15 @@ function screenOf(hadAllowlists = false) {
     watch() {},
   };
   const refusedName = (_: EndpointRow, name: string) => void state.refused.push(name);
-  const deps = { clock: { now: () => state.now }, endpoints, domain: "weave.internal", hadAllowlists, refusedName };
+  const listsOf = (row: EndpointRow) => (row === rows[0] ? lists : []);
+  const deps = {
+    clock: { now: () => state.now },
+    endpoints,
+    domain: "weave.internal",
+    hadAllowlists,
+    refusedName,
+    listsOf,
+  };
   return { screen: new AllowlistScreen(deps, (address) => address === "10.32.0.9"), rows, state };
 }
 
@@ -90,8 +102,8 @@ test.each([
   ].map((name) => [name, false] as const),
 ])("a query for %s: %s", (name, isPermitted) => {
   const { screen, rows } = screenOf();
-  expect(rows.map((row) => screen.permits(row, name))).toEqual([isPermitted, true]);
-  expect(screen.permits({ ...rows[0], hostInterface: "gone" }, name)).toBe(false);
+  expect(rows.map((row) => screen.permits(row, name, false))).toEqual([isPermitted, true]);
+  expect(screen.permits({ ...rows[0], hostInterface: "gone" }, name, false)).toBe(false);
 });
 
 test("the name of a container is not forwarded", () => {
@@ -100,12 +112,26 @@ test("the name of a container is not forwarded", () => {
   expect(screen.mayForward(rows[0], "api.example.com")).toBe(true);
 });
 
+test.each([
+  ["a.example.org", false, [true, true, true], true],
+  ["api.example.com", false, [true, false, false], false],
+  ["example.net", false, [false, true, false], false],
+  ["web", false, [false, true, false], false],
+  ["web.weave.internal", true, [false, true, false], false],
+  ["web.weave.internal", false, [false, false, false], false],
+  ["db.weave.internal", true, [true, true, true], false],
+])("%s (of the mesh: %s) under its own list, its network's, and both: %j", (name, isOfMesh, expected, isForwarded) => {
+  const screens = [[own], [ofNetwork], [own, ofNetwork]].map((lists) => screenOf(false, lists));
+  expect(screens.map(({ screen, rows }) => screen.permits(rows[0], name, isOfMesh))).toEqual(expected);
+  expect(screens.every(({ screen, rows }) => screen.mayForward(rows[0], name))).toBe(isForwarded);
+});
+
 test("refused names are reported as a user would add them", () => {
   const { screen, rows, state } = screenOf();
   for (const name of ["web.weave.internal", "example.net", "example.net.corp.example", "1.2.0.192.in-addr.arpa"])
-    screen.permits(rows[0], name);
+    screen.permits(rows[0], name, false);
   state.now = 1_000;
-  screen.permits(rows[0], "example.net.example.com");
+  screen.permits(rows[0], "example.net.example.com", false);
   expect(state.refused).toEqual(["web", "example.net", "example.net.example.com"]);
 });
 

@@ -4,11 +4,17 @@
  */
 import { isWildcard, matchesDomain } from "../../base/domain-pattern.ts";
 import { type Ip, prefixContains, prefixOf } from "../../base/ip.ts";
-import type { Allowlist } from "../containers/allowlist.ts";
+import type { Allowlist, AppliedAllowlist } from "../containers/allowlist.ts";
 import { withoutDomain } from "../dns/answer.ts";
 import type { Resolution } from "../dns/resolutions.ts";
 import type { Service } from "../policy/verdict.ts";
 import type { Permissions, Permit } from "./rules.ts";
+
+/** One of a container's lists, and what it currently allows that container. */
+export interface Check {
+  readonly list: AppliedAllowlist;
+  readonly permissions: Permissions;
+}
 
 /**
  * Returns the entries of the allowlist that match a queried name.
@@ -26,6 +32,8 @@ export interface Sources {
   /** The addresses of all replicas that have this name in the mesh. */
   readonly inMesh: (name: string) => readonly string[];
   readonly resolutions: readonly Resolution[];
+  /** For a network's list, the addresses of the containers that it binds. They may reach each other. */
+  readonly neighbours?: readonly string[];
   readonly isPublic: (address: Ip) => boolean;
   /** Whether the address is assigned to an interface of this host. */
   readonly isOwn: (address: string) => boolean;
@@ -39,7 +47,7 @@ export function permissionsOf(allowlist: Allowlist): (sources: Sources) => Permi
   const networks = allowlist.filter((entry) => "network" in entry);
   const names = allowlist.filter((entry) => "name" in entry);
   const known = new WeakMap<Resolution, readonly Permit[]>();
-  return ({ inMesh, resolutions, isPublic, isOwn }) => {
+  return ({ inMesh, resolutions, neighbours = [], isPublic, isOwn }) => {
     const permitsOf = ({ name, address }: Resolution) =>
       (isPublic(address) ? names.filter((entry) => matchesDomain(entry.name, name)) : []).map(({ port }) => ({
         address,
@@ -57,7 +65,10 @@ export function permissionsOf(allowlist: Allowlist): (sources: Sources) => Permi
       .flatMap(({ name, port }) => inMesh(name).map((address) => ({ address, port })));
     const { own = [], others = [] } = Object.groupBy(containers, ({ address }) => (isOwn(address) ? "own" : "others"));
     const ownNetworks = own.map(({ address, port }) => ({ network: prefixOf(address as Ip), port }));
-    return { networks: [...networks, ...ownNetworks], addresses: [...resolved, ...others] };
+    return {
+      networks: [...networks, ...ownNetworks],
+      addresses: [...resolved, ...others, ...neighbours.map((address) => ({ address }))],
+    };
   };
 }
 

@@ -1,7 +1,7 @@
 /** Decides which DNS queries of a container with an allowlist get an answer, and reports the refused names. */
 import type { Clock, Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
-import { allowlistOf } from "../containers/allowlist.ts";
+import type { AppliedAllowlist } from "../containers/allowlist.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import { withoutDomain } from "../dns/answer.ts";
 import type { QueryScreen } from "../dns/server.ts";
@@ -15,7 +15,10 @@ export interface ScreenDeps {
   readonly domain: string;
   /** Whether a container with an allowlist may have stopped while no router was running. */
   readonly hadAllowlists: boolean;
-  refusedName(row: EndpointRow, name: string): void;
+  /** Returns the lists that apply to the row's container. */
+  listsOf(row: EndpointRow): readonly AppliedAllowlist[];
+  /** @param lists those that deny the name */
+  refusedName(row: EndpointRow, name: string, lists: readonly AppliedAllowlist[]): void;
 }
 
 /** The upper bound on the time for which a DNS query waits in socket buffers and queues. */
@@ -40,15 +43,17 @@ export class AllowlistScreen implements QueryScreen {
     this.#beganAt = this.#deps.clock.now();
   }
 
-  permits({ hostInterface }: Attachment, name: string | undefined): boolean {
-    const { endpoints, domain } = this.#deps;
+  permits({ hostInterface }: Attachment, name: string | undefined, isOfMesh: boolean): boolean {
+    const { endpoints, domain, listsOf } = this.#deps;
     const row = endpoints.get(hostInterface);
-    const allowlist = allowlistOf(row);
-    if (allowlist === undefined) return row !== undefined;
-    if (row === undefined || name === undefined) return false;
-    if (entriesFor(allowlist, name, domain).length > 0) return true;
-    this.#report(row, withoutDomain(name, { domain }));
-    return false;
+    if (row === undefined) return false;
+    const lists = listsOf(row);
+    if (name === undefined) return lists.length === 0;
+    // A network's containers find each other without entries. Such a query never leaves the host (`mayForward`).
+    const isLocal = isOfMesh || !name.includes(".");
+    const denying = lists.filter((list) => !(isLocal && list.scope !== "container") && !this.#isListed(list, name));
+    if (denying.length > 0) this.#report(row, withoutDomain(name, { domain }), denying);
+    return denying.length === 0;
   }
 
   /**
@@ -56,7 +61,13 @@ export class AllowlistScreen implements QueryScreen {
    * has no container of that name, no upstream server may supply an address for it.
    */
   mayForward({ hostInterface }: Attachment, name: string): boolean {
-    return name.includes(".") || allowlistOf(this.#deps.endpoints.get(hostInterface)) === undefined;
+    const row = this.#deps.endpoints.get(hostInterface);
+    const lists = row === undefined ? [] : this.#deps.listsOf(row);
+    return lists.every((list) => name.includes(".") && this.#isListed(list, name));
+  }
+
+  #isListed({ entries }: AppliedAllowlist, name: string): boolean {
+    return entriesFor(entries, name, this.#deps.domain).length > 0;
   }
 
   /**
@@ -73,12 +84,12 @@ export class AllowlistScreen implements QueryScreen {
    * Reports a refused name, unless the user would never add it to the allowlist. That applies to reverse look-ups, and
    * to retries of a refused name with a domain of the resolver's search list appended.
    */
-  #report(row: EndpointRow, name: string): void {
+  #report(row: EndpointRow, name: string, lists: readonly AppliedAllowlist[]): void {
     const last = this.#lastRefused.get(row);
     const at = this.#deps.clock.now();
     const isExpansion = last !== undefined && name.startsWith(`${last.name}.`) && at - last.at < searchMs;
     if (isExpansion || name.endsWith(".arpa")) return;
     this.#lastRefused.set(row, { name, at });
-    this.#deps.refusedName(row, name);
+    this.#deps.refusedName(row, name, lists);
   }
 }

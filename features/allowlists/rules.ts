@@ -45,9 +45,9 @@ export interface Sender {
   readonly addresses: readonly string[];
 }
 
-/** The chain and the sets of one container. */
+/** The chains and the sets of one container. */
 export interface OwnRules {
-  readonly chain: ChainSpec;
+  readonly chains: readonly ChainSpec[];
   readonly sets: readonly SetSpec[];
 }
 
@@ -84,8 +84,21 @@ function elementOf(permit: Permit): Element {
   return getOrCreate(elements, permit, () => ({ key: port === undefined ? address : [address, port] }));
 }
 
-/** Builds the chain and the sets of one container. `key` identifies the container, and prefixes their names. */
-export function ownRules(key: string, { networks, addresses }: Permissions): OwnRules {
+/**
+ * Builds the chains and the sets of one container. Each list has a chain, which passes an allowed packet on to the next.
+ * @param key identifies the container, and is the name of its first chain
+ * @param lists the permissions of each list that applies
+ */
+export function ownRules(key: string, lists: readonly Permissions[]): OwnRules {
+  const nameAt = (index: number) => (index === 0 ? key : `${key}_${index}`);
+  const checks = lists.map((permissions, index) =>
+    checkOf(nameAt(index), permissions, index + 1 < lists.length ? goto(nameAt(index + 1)) : accept),
+  );
+  return { chains: checks.map(({ chain }) => chain), sets: checks.flatMap(({ sets }) => sets) };
+}
+
+/** Builds the chain and the sets of one list. `key` prefixes their names, and `pass` is the verdict on an allowed packet. */
+function checkOf(key: string, { networks, addresses }: Permissions, pass: Rule[number]) {
   const nameOf = (family: IpFamily, hasPort: boolean) =>
     `${key}_${hasPort ? "ports" : "addresses"}${fields[family].version}`;
   const byFamily = Object.groupBy(addresses, ({ address }) => familyOf(address));
@@ -98,13 +111,13 @@ export function ownRules(key: string, { networks, addresses }: Permissions): Own
   );
   const rules: readonly Rule[] = [
     ...ipFamilies.flatMap((family) => [
-      [isForwarded, match(fields[family].dialled, "==", set(nameOf(family, false))), accept],
-      [isForwarded, hasPorts, match([fields[family].dialled, dialledPort], "==", set(nameOf(family, true))), accept],
+      [isForwarded, match(fields[family].dialled, "==", set(nameOf(family, false))), pass],
+      [isForwarded, hasPorts, match([fields[family].dialled, dialledPort], "==", set(nameOf(family, true))), pass],
     ]),
     ...networks.map(({ network, port }) => [
       match(fields[familyOf(network)].dialled, "==", network),
       ...(port === undefined ? [] : [hasPorts, match(dialledPort, "==", port)]),
-      accept,
+      pass,
     ]),
     [refuse],
   ];
@@ -148,7 +161,7 @@ export function allowlistTables(containers: readonly (Sender & OwnRules)[]): rea
     {
       ...packets,
       sets: [...senders, ...chainMaps, ...containers.flatMap(({ sets }) => sets)],
-      chains: [...packetChains, ...containers.map(({ chain }) => chain)],
+      chains: [...packetChains, ...containers.flatMap(({ chains }) => chains)],
     },
     { ...frames, sets: [ports, ...senders], chains: frameChains },
   ];

@@ -9,8 +9,8 @@ import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { dnsPort, dockersResolver } from "../../host/filter/dns-ports.ts";
 import { chainsFrom, type KernelState, type TableSpec } from "../../host/kernel/state.ts";
 import { accept, drop, masquerade, match, translateTo } from "../../host/nftables/rules.ts";
-import { allowlistOf } from "./allowlist.ts";
 import type { ContainerKernel } from "./container-kernel.ts";
+import type { HostAllowlists } from "./host-allowlists.ts";
 import type { NamespaceOwner } from "./namespaces.ts";
 
 const loopback = "127.0.0.0/8";
@@ -36,27 +36,38 @@ export const resolverTable: TableSpec = {
         ],
       ],
       masqueraded: [[match("ip daddr", "==", linkLocalAddress), match("ip saddr", "==", loopback), masquerade()]],
-      // The redirection needs `route_localnet`. With that setting the kernel would accept packets with loopback
-      // addresses from other interfaces (CVE-2020-8558), so drop them.
-      martians: (["ip saddr", "ip daddr"] as const).map((field) => [
-        isFromOutside,
-        match(field, "==", loopback),
-        drop("local_only"),
-      ]),
     },
     {
       shut: { type: "filter", hook: "input", priority: 0 },
       // This priority runs before Docker's own NAT rules.
       redirected: { type: "nat", hook: "output", priority: -101 },
       masqueraded: { type: "nat", hook: "postrouting", priority: 99 },
-      martians: { type: "filter", hook: "prerouting", priority: -300 },
     },
+  ),
+};
+
+/**
+ * The redirection needs `route_localnet`. With that setting the kernel would accept packets with loopback addresses from
+ * other interfaces (CVE-2020-8558), so this table drops them. Both stay when a container ceases to be restricted.
+ */
+export const martiansTable: TableSpec = {
+  family: "ip",
+  name: "weave_martians",
+  chains: chainsFrom(
+    {
+      martians: (["ip saddr", "ip daddr"] as const).map((field) => [
+        isFromOutside,
+        match(field, "==", loopback),
+        drop("local_only"),
+      ]),
+    },
+    { martians: { type: "filter", hook: "prerouting", priority: -300 } },
   ),
 };
 
 /** The rules and the sysctl that block Docker's embedded DNS resolver inside a container. */
 export const shutResolver: KernelState = {
-  tables: [resolverTable],
+  tables: [resolverTable, martiansTable],
   sysctls: { "net/ipv4/conf/all/route_localnet": "1" },
 };
 
@@ -94,12 +105,15 @@ interface Plan {
  * Maintains the allowlist's rules inside running containers. The plugins of Docker and podman first write them before
  * the container starts, and fail the start if the kernel refuses them.
  */
-export function allowlistGuards(kernel: Pick<ContainerKernel, "peerIndexesOf">): NamespaceOwner<Plan> {
+export function allowlistGuards(
+  kernel: Pick<ContainerKernel, "peerIndexesOf">,
+  lists: Pick<HostAllowlists, "restricts" | "isRestricted">,
+): NamespaceOwner<Plan> {
   return {
     name: "the rules of the label weave.egress",
-    isRequiredBy: (row) => allowlistOf(row) !== undefined,
+    isRequiredBy: (row) => lists.isRestricted(row),
     plan(rows) {
-      if (!rows.some(allowlistOf)) return undefined;
+      if (!lists.restricts(rows)) return undefined;
       const arrived = rows.filter(({ inside }) => inside).length;
       const ports = rows.flatMap(({ hostInterface, egressInterface }) => [
         hostInterface,
@@ -107,9 +121,10 @@ export function allowlistGuards(kernel: Pick<ContainerKernel, "peerIndexesOf">):
       ]);
       return { hasResolver: rows.some(sandboxOf), ports: arrived > 0 ? ports : undefined, arrived };
     },
-    // Without a plan the container has no allowlist. Its labels never change, so it has no old rules to remove either.
     async states(plan) {
-      if (plan === undefined) return [];
+      // The container may have been restricted until now, by the list of a network.
+      if (plan === undefined)
+        return [{ tables: [resolverTable, interfaceTable([])].map((table) => ({ ...table, chains: [] })) }];
       const { tables = [], ...settings } = plan.hasResolver ? shutResolver : {};
       const interfaces = plan.ports === undefined ? [] : [interfaceTable(await kernel.peerIndexesOf(plan.ports))];
       return [{ ...settings, tables: [...tables, ...interfaces] }];

@@ -1,7 +1,7 @@
 /** The label weave.egress as users write it, and as they mistype it. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { parseAllowlist } from "./allowlist.ts";
+import { allowCommand, formatEntry, parseAllowlist } from "./allowlist.ts";
 import { settingsOf } from "./settings.ts";
 
 test.each([
@@ -49,7 +49,7 @@ test("any text is one entry that outlasts the store, or an error of the label", 
   const unit = fc.constantFrom(..."a1.:*[]/-".split(""), "::", "10.0.0.0", "/8");
   fc.assert(
     fc.property(fc.string({ unit, maxLength: 8 }), (text) => {
-      let entries: unknown;
+      let entries: ReturnType<typeof parseAllowlist>;
       try {
         entries = parseAllowlist([text]);
       } catch (error) {
@@ -57,6 +57,16 @@ test("any text is one entry that outlasts the store, or an error of the label", 
         return;
       }
       expect(JSON.parse(JSON.stringify(entries))).toEqual(entries);
+      expect(parseAllowlist(entries.map(formatEntry))).toEqual(entries);
     }),
   );
+});
+
+test.each([
+  ["container", "db:5432", "weave egress add job db:5432"],
+  ["host", "*.example.org", "weave egress add --network job '*.example.org'"],
+  ["mesh", "[2001:db8::1]:22", "weave egress add --network job --mesh '[2001:db8::1]:22'"],
+  ["container", "a';reboot", "weave egress add job 'a'\\'';reboot'"],
+] as const)("the command for a list of the scope %s quotes %s for a shell", (scope, entry, command) => {
+  expect(allowCommand({ scope, name: "job" }, entry)).toBe(command);
 });

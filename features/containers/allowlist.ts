@@ -1,11 +1,13 @@
 /**
- * A container's *allowlist* is the list of destinations in its label `weave.egress`. The container may connect only to
- * these. This file parses the label, and features/allowlists enforces it.
+ * An *allowlist* is the list of destinations to which a container may connect. The label `weave.egress` of a container or
+ * a network gives its initial entries. This file has the syntax, and features/allowlists enforces the lists.
  */
+import { type AllowlistOwner, allowlistName } from "../../api/allowlists.ts";
 import { apiError } from "../../api/error.ts";
 import { type DomainPattern, parseDomainPattern } from "../../base/domain-pattern.ts";
-import { type Prefix, parseIp, parseNetwork, prefixOf } from "../../base/ip.ts";
+import { familyOf, ipOf, type Prefix, parseIp, parseNetwork, prefixOf } from "../../base/ip.ts";
 import { shown } from "../../base/json/values.ts";
+import { defaultNetworkName } from "../networks/network.ts";
 
 export const egressLabel = "weave.egress";
 
@@ -16,6 +18,11 @@ export type AllowlistEntry = ({ readonly name: DomainPattern } | { readonly netw
   /** The TCP and UDP port. If absent, all protocols and ports are allowed. */
   readonly port?: number;
 };
+
+/** A list, and whose it is. */
+export interface AppliedAllowlist extends AllowlistOwner {
+  readonly entries: Allowlist;
+}
 
 /**
  * The length of an allowlist is limited because each network becomes a rule, and a new connection passes these rules in
@@ -30,7 +37,7 @@ const portMax = 65_535;
  */
 export function parseAllowlist(texts: readonly string[]): Allowlist {
   const invalid = (problem: string) =>
-    apiError("API_REQUEST_INVALID", `the label ${egressLabel} ${problem}`, { field: egressLabel });
+    apiError("API_REQUEST_INVALID", `the allowlist (${egressLabel}) ${problem}`, { field: egressLabel });
   if (texts.length > entriesMax)
     throw invalid(`has more than ${entriesMax} entries. Use wildcards, such as *.example.org, or wider networks`);
   return texts.map((text) => {
@@ -40,6 +47,34 @@ export function parseAllowlist(texts: readonly string[]): Allowlist {
       `has the invalid entry ${shown(text)}. Use a name or a network without host bits, with an optional port: api.example.com, *.example.org:443, db:5432, 192.168.5.0/24, [2001:db8::1]:22`,
     );
   });
+}
+
+/** Parses the value of the label `weave.egress`. @throws API_REQUEST_INVALID */
+export function allowlistInLabel(value: string): Allowlist {
+  return parseAllowlist(value.split(/[\s,]+/).filter((text) => text !== ""));
+}
+
+/** Returns the canonical text of an entry, which `parseAllowlist` reads back. */
+export function formatEntry(entry: AllowlistEntry): string {
+  const port = entry.port === undefined ? "" : `:${entry.port}`;
+  if ("name" in entry) return entry.name + port;
+  const address = ipOf(entry.network);
+  const destination = prefixOf(address) === entry.network ? address : entry.network;
+  return port !== "" && familyOf(address) === "IPv6" ? `[${destination}]${port}` : destination + port;
+}
+
+/** Returns the shell command that adds an entry to a list. For a list of the mesh, it must run on an admin. */
+export function allowCommand({ scope, name }: AllowlistOwner, entry: string): string {
+  const list = { container: [name], host: ["--network", name], mesh: ["--network", name, "--mesh"] }[scope];
+  const quoted = (word: string) => (/^[\w./:@=+-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+  return ["weave", "egress", "add", ...list, entry].map(quoted).join(" ");
+}
+
+/** Says why a container is restricted, as in "job has the label weave.egress". */
+export function restrictionText(container: string, list: AllowlistOwner): string {
+  return list.scope === "container"
+    ? `${container} has the label ${egressLabel}`
+    : `${container} is under the allowlist of ${allowlistName(list)}`;
 }
 
 function parseEntry(text: string): AllowlistEntry | undefined {
@@ -56,50 +91,47 @@ function parseEntry(text: string): AllowlistEntry | undefined {
   return name === undefined ? undefined : { name, ...withPort };
 }
 
-/** A row of the endpoint table, or a stored container. */
-interface Described {
-  readonly description?: { readonly fromLabels: { readonly allowlist?: Allowlist | undefined } } | undefined;
-}
-
 /**
- * Returns the container's allowlist. Returns undefined if the container has no label `weave.egress`, or if its labels
- * are not known yet.
- */
-export function allowlistOf(container: Described | undefined): Allowlist | undefined {
-  return container?.description?.fromLabels.allowlist;
-}
-
-/**
- * Refuses a container that has an allowlist and is also on networks of other drivers, where weave cannot enforce it.
+ * Refuses a restricted container that is also on networks of other drivers, where weave cannot enforce its lists.
  * @param others the names of these networks, as users know them
  * @throws NETWORK_REFUSED
  */
-export function assertNoOtherNetworks(name: string, others: readonly string[]): void {
+export function assertNoOtherNetworks(name: string, list: AllowlistOwner, others: readonly string[]): void {
   if (others.length === 0) return;
-  const text = `${name} has the label ${egressLabel}, which weave cannot enforce on ${others.join(" and ")}. Use only networks with the driver weave`;
+  const text = `${restrictionText(name, list)}, which weave cannot enforce on ${others.join(" and ")}. Use only networks with the driver weave`;
   throw apiError("NETWORK_REFUSED", text, { container: name });
 }
 
 /**
- * Refuses an allowlist that the container's other settings or the router's options would make ineffective.
+ * Refuses a list that the container's other settings or the router's options would make ineffective.
+ * @param allowed the container's additional source addresses
  * @param hasDns whether this host runs weave's DNS server
  * @throws NETWORK_REFUSED
  */
 export function assertEnforceable(
   name: string,
-  {
-    allowlist,
-    allowed,
-  }: { readonly allowlist?: Allowlist | undefined; readonly allowed?: readonly string[] | undefined },
-  hasDns: boolean,
+  list: AppliedAllowlist,
+  { allowed, hasDns }: { readonly allowed?: readonly string[] | undefined; readonly hasDns: boolean },
 ): void {
-  if (allowlist === undefined) return;
   const refusal = (text: string) =>
-    apiError("NETWORK_REFUSED", `${name} has the label ${egressLabel}, ${text}`, { container: name });
+    apiError("NETWORK_REFUSED", `${restrictionText(name, list)}, ${text}`, { container: name });
   if (allowed?.length)
     throw refusal("so it cannot send from additional addresses. Remove weave.allow-address or --allow-address");
-  if (!hasDns && allowlist.some((entry) => "name" in entry))
+  if (!hasDns && list.entries.some((entry) => "name" in entry))
     throw refusal("whose names need weave's DNS server. Launch the router without --no-dns, or list only addresses");
+}
+
+/**
+ * Checks the label `weave.egress` of a network in Docker or podman.
+ * @param network the name of the mesh's network
+ * @throws API_REQUEST_INVALID
+ */
+export function assertNetworkLabelIsValid(network: string, label: string | undefined): void {
+  if (label === undefined) return;
+  allowlistInLabel(label);
+  if (network !== defaultNetworkName) return;
+  const text = `${egressLabel} has no effect on the network ${network}, which all hosts share. Set it on a separate network, or on each container`;
+  throw apiError("API_REQUEST_INVALID", text, { field: egressLabel });
 }
 
 /** Returns the warning of `weave status` about a running container whose label `weave.egress` has no effect. */

@@ -103,6 +103,8 @@ export interface RuntimeAdapter {
    * @throws if the runtime does not answer
    */
   list(known: ReadonlySet<string>): Promise<readonly ContainerSummary[]>;
+  /** Updates the allowlists of the runtime's networks, if they may be outdated. @throws if the runtime does not answer */
+  refreshNetworks(): Promise<unknown>;
   /** Returns the image's labels. Undefined if the runtime does not know the image, or does not answer. */
   imageLabels(image: string): Promise<Readonly<Record<string, string>> | undefined>;
   /** Whether runtime-follower.ts should currently be subscribed to the runtime's events. */

@@ -37,6 +37,7 @@ import { changeOfLabels, labelledIn, settingsIn } from "./descriptions.ts";
 import { type EndpointRow, hasVeth, withNames } from "./endpoint-row.ts";
 import type { EndpointTable, Rows } from "./endpoint-table.ts";
 import { routingWarnings } from "./floating.ts";
+import type { HostAllowlists } from "./host-allowlists.ts";
 import type { HostRecord } from "./host-record.ts";
 import { HostRoutes } from "./host-routes.ts";
 import { effectHandlers } from "./life-cycle/handlers.ts";
@@ -59,6 +60,7 @@ export interface ContainersDeps extends FeatureContext {
   readonly record: HostRecord;
   readonly stored: StoredContainers;
   readonly storedNames: StoredNames;
+  readonly allowlists: HostAllowlists;
 }
 
 /** The minimum time between two searches for interfaces that no longer exist. */
@@ -71,7 +73,7 @@ export class Containers implements Feature {
   readonly warningKind = "containers";
   readonly tasks: readonly Task[] = [
     { everyMs: sweepEveryMs, run: () => this.#sweep() },
-    { everyMs: sweepEveryMs, run: () => this.stored.reconcile() },
+    { everyMs: sweepEveryMs, run: () => this.stored.reconcile().then(() => this.allowlists.prune()) },
   ];
   readonly lifeCycle: LifeCycle;
   /**
@@ -81,6 +83,7 @@ export class Containers implements Feature {
   readonly hostRoutes: HostRoutes;
   readonly names: ContainerNames;
   readonly stored: StoredContainers;
+  readonly allowlists: HostAllowlists;
   readonly kernel: ContainerKernel;
   readonly #deps: ContainersDeps;
   readonly #platform: ContainersPlatform;
@@ -105,12 +108,14 @@ export class Containers implements Feature {
     this.#table = table;
     this.kernel = containerKernel;
     this.stored = stored;
+    this.allowlists = deps.allowlists;
     const naming = { table, record, run: (request: ChangeNames) => this.lifeCycle.run(request) };
     this.names = new ContainerNames(domain, naming, deps.storedNames);
     this.#adoption = new Adoption(deps);
     this.namespaces = new Namespaces(table, containerKernel, (port) => this.lifeCycle.run({ kind: "configure", port }));
     this.hostRoutes = new HostRoutes(deps.settings, this.namespaces);
-    this.namespaces.declare(allowlistGuards(containerKernel));
+    this.namespaces.declare(allowlistGuards(containerKernel, deps.allowlists));
+    deps.allowlists.revision.watch(() => this.namespaces.revisit());
     this.#arpRetries = new ArpRetries(deps, table, this.namespaces);
     const handlers = effectHandlers({
       ...deps,
@@ -148,6 +153,11 @@ export class Containers implements Feature {
   /** Returns the running containers of all runtimes, including those that are on no weave network. */
   bridged(): readonly BridgedContainer[] {
     return [...this.#followers.values()].flatMap(({ adapter }) => adapter.bridged());
+  }
+
+  /** Resolves when `allowlists` has the lists of the networks that the runtimes have now. Never rejects. */
+  refreshNetworks(): Promise<unknown> {
+    return Promise.allSettled([...this.#followers.values()].map(({ adapter }) => adapter.refreshNetworks()));
   }
 
   /** Asks a runtime for the labels of an image. */
@@ -192,7 +202,7 @@ export class Containers implements Feature {
         ),
     );
     const aboutRoutes = [...(this.#hasIdleRoutes(row) ? [idleRoutes] : []), ...routingWarnings(row, ipam())];
-    return { ...viewOf(row, networks), changed, warnings: [...warnings, ...aboutRoutes] };
+    return { ...this.#viewOf(row), changed, warnings: [...warnings, ...aboutRoutes] };
   }
 
   /** Applies the settings of `weave attach` to an interface that a runtime created. @throws CONTAINER_UNKNOWN */
@@ -387,9 +397,14 @@ export class Containers implements Feature {
       .filter(hasVeth)
       .sort((a, b) => (order(a) < order(b) ? -1 : 1));
     return [
-      ...rows.map((row) => viewOf(row, networks)),
+      ...rows.map((row) => this.#viewOf(row)),
       ...held.map((allocation) => viewOfHeld(allocation, mac, networks)),
     ];
+  }
+
+  #viewOf(row: EndpointRow): ContainerView {
+    const lists = this.allowlists.of(this.#table.ofContainer(row)).map(({ scope, name }) => ({ scope, name }));
+    return { ...viewOf(row, this.#deps.networks), ...(lists.length > 0 && { allowlists: lists }) };
   }
 
   /** Retries refused address claims and failed removals, and releases the addresses of containers that are gone. */

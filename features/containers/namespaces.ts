@@ -135,6 +135,11 @@ export class Namespaces implements Feature {
   /** Starts to write into namespaces. Call it after all features that declare state have begun. */
   begin(): void {
     this.#state = "running";
+    this.revisit();
+  }
+
+  /** Updates the namespaces whose plans have changed. Call it after a change that can affect any feature's plans. */
+  revisit(): void {
     void this.#visitOutdated(this.#owners);
   }
 

@@ -4,7 +4,7 @@ import { hashOf } from "../../base/bytes.ts";
 import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
 import { composeProject, isWeaveLabel } from "../../host/runtimes/container-labels.ts";
 import { parseAllowedAddress } from "../../host/spoofing/allowed-address.ts";
-import { type Allowlist, egressLabel, parseAllowlist } from "./allowlist.ts";
+import { type Allowlist, allowlistInLabel, egressLabel } from "./allowlist.ts";
 import { destinationsOf } from "./container-routes.ts";
 import { optsIn } from "./shared-labels.ts";
 import { assertLabelsTakeEffect, type WeaveLabel } from "./weave-labels.ts";
@@ -22,7 +22,7 @@ export interface Settings {
   readonly routes?: readonly string[] | undefined;
   /** Further source addresses and MACs that the container may use; see `Attachment.allowed`. */
   readonly allowed?: readonly string[] | undefined;
-  /** The destinations in the label `weave.egress`. `weave attach` has no flag for them. */
+  /** The entries in the label `weave.egress`. `HostAllowlists` has the list in force, which may have been edited. */
   readonly allowlist?: Allowlist | undefined;
   /** Whether discovery may list the container with all its labels. `weave attach` has no flag for this. */
   readonly sharesLabels?: true | undefined;
@@ -63,7 +63,7 @@ export function settingsOf(labels: Readonly<Record<string, string>>, all = label
   if (services?.length === 0) throw invalid("weave.service", "the service's name, such as weave.service=web");
   const routes = listAt("weave.route");
   routes?.forEach(destinationsOf);
-  const destinations = listAt(egressLabel);
+  const destinations = labels[egressLabel];
   const ignored = Object.entries(all).filter(([key, value]) => !Object.hasOwn(labels, key) && isLabelValue(value));
   // No policy can name an invalid key, so such a label needs no warning.
   const withValidKey = entries.filter(([key]) => !isWeaveLabel(key) && isLabelKey(key));
@@ -76,7 +76,7 @@ export function settingsOf(labels: Readonly<Record<string, string>>, all = label
     services,
     routes,
     allowed,
-    ...(destinations && { allowlist: parseAllowlist(destinations) }),
+    ...(destinations !== undefined && { allowlist: allowlistInLabel(destinations) }),
     ...(optsIn(labels, all) && { sharesLabels: true }),
     ...(ignored.length > 0 && { ignored: Object.fromEntries(ignored) }),
     ...(unselectable.length > 0 && { unselectable }),

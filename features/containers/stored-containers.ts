@@ -18,7 +18,6 @@ import { forEachSlice } from "../../host/slices.ts";
 import { quarantineMs } from "../../ipam-crdt/assigned-addresses.ts";
 import type { FeatureContext } from "../feature.ts";
 import { type ChangeCause, changeNoticesOf, type LastAddress, type NoticeContext } from "./address-changes.ts";
-import { allowlistOf } from "./allowlist.ts";
 import { type Description, describe, labelledIn, type Reported } from "./descriptions.ts";
 import { type ContainerFacts, type EndpointRow, idOf } from "./endpoint-row.ts";
 import type { Rows } from "./endpoint-table.ts";
@@ -141,14 +140,6 @@ export class StoredContainers {
   /** Returns the stored containers that have not been removed, whether running or stopped. */
   existing(): readonly StoredContainer[] {
     return [...this.#all.values()].filter(({ removedAtMs }) => removedAtMs === undefined);
-  }
-
-  /**
-   * Whether a starting container may have the label `weave.egress`. While its labels are unknown, this is true if any
-   * stored container has the label.
-   */
-  mayHaveAllowlist(row: Pick<EndpointRow, "description">): boolean {
-    return row.description ? allowlistOf(row) !== undefined : this.existing().some(allowlistOf);
   }
 
   /**

@@ -79,7 +79,7 @@ export const weaveLabels = {
     cni: "Remove it and restrict the container with a policy, or use a Docker or podman network with the driver weave",
     podLabel: useNetworkPolicy,
     podAnnotation: useNetworkPolicy,
-    network: labelEachContainer,
+    network: takesEffect,
   },
   "weave.allow-address": {
     container: takesEffect,

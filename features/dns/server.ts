@@ -59,8 +59,12 @@ interface Deps extends Pick<IndexDeps, "networkName">, Pick<QueryHandler, "isOfM
 
 /** Decides which queries get an answer at all. */
 export interface QueryScreen {
-  /** Whether the container may resolve the name. `name` is in lower case, or undefined if it is not a valid host name. */
-  permits(sender: Attachment, name: string | undefined): boolean;
+  /**
+   * Whether the container may resolve the name.
+   * @param name in lower case, or undefined if it is not a valid host name
+   * @param isOfMesh whether the server answers the query from the mesh's names
+   */
+  permits(sender: Attachment, name: string | undefined, isOfMesh: boolean): boolean;
   /** Whether a permitted query that the mesh cannot answer may be forwarded to an upstream server. */
   mayForward(sender: Attachment, name: string): boolean;
   /**
@@ -130,7 +134,7 @@ export class DnsServer {
     if (response.kind === "ignore") return;
     const isPlain = isPlainQuery(query);
     const name = isPlain ? queriedHostName(query) : undefined;
-    if (row !== undefined && isPlain && !hooks.screen().permits(row, name)) {
+    if (row !== undefined && isPlain && !hooks.screen().permits(row, name, response.kind === "answer")) {
       this.counts.unknown++;
       return send(noSuchName(query));
     }

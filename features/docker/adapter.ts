@@ -37,6 +37,7 @@ import type {
   RuntimeAdapter,
 } from "../containers/container-spec.ts";
 import type { Reported } from "../containers/descriptions.ts";
+import type { HostAllowlists } from "../containers/host-allowlists.ts";
 import { sharedDetailsOf } from "../containers/shared-labels.ts";
 import type { FeatureContext } from "../feature.ts";
 import { numberOf } from "../networks/network.ts";
@@ -64,8 +65,8 @@ export interface StartingContainer extends ContainerSpec {
    * if the container was created on a network of another driver.
    */
   readonly multicastNetwork: string | undefined;
-  /** The labels of the network that the container is joining. Docker does not pass them to `CreateNetwork`. */
-  readonly networkLabels: Readonly<Record<string, string>>;
+  /** The network that the container is joining. Docker does not pass its labels to `CreateNetwork`. */
+  readonly joining: { readonly name: string; readonly labels: Readonly<Record<string, string>> };
 }
 
 /** A container as it was last inspected. */
@@ -136,14 +137,20 @@ export class DockerAdapter implements RuntimeAdapter {
   /** Undefined until the router has asked the current dockerd. */
   #version: string | undefined;
 
-  constructor({ api, files, hostNameServers, unixMs }: AdapterPlatform, store: FeatureContext["store"]) {
+  constructor(
+    { api, files, hostNameServers, unixMs }: AdapterPlatform,
+    store: FeatureContext["store"],
+    allowlists: HostAllowlists,
+  ) {
     this.#unixMs = unixMs;
     this.#stopSignals = new StopSignals(unixMs);
     this.#api = api;
     this.#store = store;
     this.files = new DaemonFiles(() => api.find(), files);
     this.#hostNameServers = hostNameServers;
-    this.networks = new KnownNetworks(store, () => this.#read<NetworkInspectInfo[]>("/networks", this.#patienceMs));
+    this.networks = new KnownNetworks(store, allowlists, () =>
+      this.#read<NetworkInspectInfo[]>("/networks", this.#patienceMs),
+    );
   }
 
   /**
@@ -296,6 +303,10 @@ export class DockerAdapter implements RuntimeAdapter {
     return (await this.#read<ContainerInfo[]>(path, timeoutMs))?.map(parseListed);
   }
 
+  async refreshNetworks(): Promise<void> {
+    if (this.isUp) await this.networks.read();
+  }
+
   async imageLabels(image: string): Promise<Readonly<Record<string, string>> | undefined> {
     const known = this.#imageLabels.get(image);
     if (known !== undefined) return known;
@@ -336,7 +347,8 @@ export class DockerAdapter implements RuntimeAdapter {
     const dnsServers = this.#chosenServers(given);
     const multicastNetwork = spec.isForeign ? undefined : first?.on.id;
     const { isRunning } = container;
-    return { ...spec, isRunning, resolvers, dnsServers, multicastNetwork, networkLabels: labelsIn(network.Labels) };
+    const joining = { name: String(network.Name), labels: labelsIn(network.Labels) };
+    return { ...spec, isRunning, resolvers, dnsServers, multicastNetwork, joining };
   }
 
   /**

@@ -303,7 +303,7 @@ export class EgressPorts {
     const { endpoints, containers } = this.#deps.overlay;
     const isLasting = [...this.#awaited].some((port) => {
       const row = endpoints.get(port);
-      return row !== undefined && containers.stored.mayHaveAllowlist(row);
+      return row !== undefined && containers.allowlists.mayBeRestricted(row);
     });
     const table = heldPortsTable(known, this.#deps.clock.now(), isLasting);
     const held = isHolding ? table : "none";

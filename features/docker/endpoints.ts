@@ -13,7 +13,7 @@ import type { Fields } from "../../base/json/values.ts";
 import { dockerPartOf, type Sandbox, sandboxOf } from "../../host/containers/attachment.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
-import { assertNoOtherNetworks, egressLabel } from "../containers/allowlist.ts";
+import { assertNetworkLabelIsValid, assertNoOtherNetworks, egressLabel } from "../containers/allowlist.ts";
 import { routesNeedDefaultNetwork } from "../containers/container-routes.ts";
 import { settingsIn } from "../containers/descriptions.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
@@ -213,12 +213,7 @@ async function prepareStart(
   await promoteRival(request, overlay, signal);
   const before = existingRowOf(request, overlay);
   const port = before.hostInterface;
-  assertLabelsTakeEffect(container?.networkLabels, "network");
-  if (container?.labels?.[egressLabel] !== undefined)
-    assertNoOtherNetworks(
-      container.name,
-      container.ownNetworks.map(({ name }) => `the network ${name}`),
-    );
+  if (container !== undefined) assertListsTakeEffect(before, container, overlay);
   if (container !== undefined && !container.isInternal && egressNetworkOf(container) === undefined)
     await egressPorts.ensureBridge();
   if (container !== undefined) await assertNotAttached(before, container, request.SandboxKey ?? "", overlay);
@@ -321,6 +316,21 @@ async function sandboxFor(
   );
   const routes = containers.hostRoutes.firstRoutesOf(row);
   return { key, rank, ...position, routes, hasMulticast: isFirst && !isTaken, isDnsLate };
+}
+
+/**
+ * Refuses a container if the labels of its network are wrong, or if it could evade an allowlist by one of Docker's own
+ * networks.
+ * @throws API_REQUEST_INVALID, NETWORK_REFUSED
+ */
+function assertListsTakeEffect(row: EndpointRow, container: StartingContainer, { containers }: Overlay): void {
+  const { name, labels, joining, networks, ownNetworks } = container;
+  assertLabelsTakeEffect(joining.labels, "network");
+  assertNetworkLabelIsValid(joining.name, joining.labels[egressLabel]);
+  const [ofNetwork] = containers.allowlists.of([row, ...networks]);
+  const list = labels?.[egressLabel] === undefined ? ofNetwork : ({ scope: "container", name } as const);
+  const others = ownNetworks.map((network) => `the network ${network.name}`);
+  if (list !== undefined) assertNoOtherNetworks(name, list, others);
 }
 
 /** Refuses a container whose label `weave.route` would have no effect. @throws ROUTE_REFUSED, DOCKER_REFUSED */

@@ -18,7 +18,7 @@ import { formatIpv4 } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import { event } from "../../base/machine.ts";
 import { type Sandbox, sandboxOf } from "../../host/containers/attachment.ts";
-import { allowlistOf, assertNoOtherNetworks, egressLabel, unenforcedWarning } from "../containers/allowlist.ts";
+import { assertNoOtherNetworks, egressLabel, unenforcedWarning } from "../containers/allowlist.ts";
 import { shutResolver } from "../containers/allowlist-guards.ts";
 import type { Namespace } from "../containers/container-kernel.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
@@ -73,9 +73,9 @@ export class FirstQueries {
     try {
       if (sandbox.isDnsLate) {
         const needsServer = this.#server !== undefined && (row.isInternal || this.#server.isNeeded(row));
-        if (this.#overlay.containers.stored.mayHaveAllowlist(row) || needsServer)
+        if (this.#overlay.containers.allowlists.mayBeRestricted(row) || needsServer)
           await this.#holdStart(row, sandbox.key, waitingName);
-      } else if (this.#overlay.containers.stored.mayHaveAllowlist(row)) await this.#shutNow(row, sandbox.key);
+      } else if (this.#overlay.containers.allowlists.mayBeRestricted(row)) await this.#shutNow(row, sandbox.key);
     } catch (error) {
       this.#fail(row, error as Error);
     }
@@ -124,15 +124,15 @@ export class FirstQueries {
     if (error instanceof WeaveError && error.code === "NETWORK_REFUSED") throw error;
     const { message } = error;
     const subject = row.description ? `${row.description.name}, which has` : "a container that may have";
-    if (this.#overlay.containers.stored.mayHaveAllowlist(row))
-      throw refusal(`cannot shut Docker's resolver for ${subject} the label ${egressLabel}: ${message}`);
+    if (this.#overlay.containers.allowlists.mayBeRestricted(row))
+      throw refusal(`cannot shut Docker's resolver for ${subject} an allowlist (${egressLabel}): ${message}`);
     this.#event(event("warn", "docker-dns-incomplete", { reason: message }));
   }
 
   async #shutNow(row: EndpointRow, key: string): Promise<void> {
     const namespace = await this.#overlay.containers.kernel.namespaceOfSandbox(key);
     if (namespace === undefined) throw new Error("its network namespace has ended");
-    await this.#shutIfRestricted(row, {
+    await this.#shutIfRestricted(row, key, {
       id: row.description?.id ?? (await this.#containerIn(namespace)),
       ...namespace,
     });
@@ -140,20 +140,23 @@ export class FirstQueries {
 
   async #prepare(row: EndpointRow, key: string, paused: readonly Paused[]): Promise<void> {
     const container = this.#among(paused, row);
-    if (container !== undefined && !(await this.#shutIfRestricted(row, container)))
+    if (container !== undefined && !(await this.#shutIfRestricted(row, key, container)))
       await this.#server?.enter(key, container);
   }
 
   /** Blocks Docker's resolver if the container has an allowlist. Returns whether it has one. */
-  async #shutIfRestricted(row: EndpointRow, { id, netns }: Paused): Promise<boolean> {
-    const { kernel, stored } = this.#overlay.containers;
-    const isRestricted = (allowlistOf(row) ?? allowlistOf(stored.get(id))) !== undefined;
-    if (!isRestricted) return false;
+  async #shutIfRestricted(row: EndpointRow, key: string, { id, netns }: Paused): Promise<boolean> {
+    const { kernel, stored, allowlists } = this.#overlay.containers;
+    // Include the networks that Docker has connected since the start was paused.
+    const sharing = this.#overlay.endpoints.all().filter((other) => sandboxOf(other) === key);
+    const list = allowlists.of([row, ...sharing])[0] ?? allowlists.ofContainer(stored.get(id)?.description);
+    if (list === undefined) return false;
     // Check the container's other networks here only if its labels were unknown. Otherwise `joinEndpoint` has checked
     // them.
     const others = row.description ? [] : this.#adapter.files.networksOf(id).filter((name) => !this.#isWeaves(name));
     assertNoOtherNetworks(
       stored.get(id)?.name ?? id,
+      list,
       others.map((name) => `the network ${name}`),
     );
     await kernel.writeInside(netns, egressLabel, shutResolver);
@@ -169,7 +172,8 @@ export class FirstQueries {
    * allowlist. A row without labels is matched by its address, which Docker has written into the container's
    * /etc/hosts.
    */
-  #among(paused: readonly Paused[], { description, addresses }: EndpointRow): Paused | undefined {
+  #among(paused: readonly Paused[], row: EndpointRow): Paused | undefined {
+    const { description, addresses } = row;
     const hasAddress = (id: string) => {
       const lines =
         this.#platform.files.readText(`${this.#adapter.files.containersFolder()}/${id}/hosts`)?.split("\n") ?? [];
@@ -178,14 +182,18 @@ export class FirstQueries {
     const found = paused.filter(({ id }) => (description ? id === description.id : hasAddress(id)));
     // Several containers may match, because `--add-host` can put the address into another container's file. Prefer one
     // with an allowlist.
-    const { stored } = this.#overlay.containers;
-    const restricted = found.filter(({ id }) => allowlistOf(stored.get(id)));
+    const { stored, allowlists } = this.#overlay.containers;
+    const isOnListedNetwork = allowlists.ofNetwork(row.network).length > 0;
+    const restricted = found.filter(
+      ({ id }) => isOnListedNetwork || allowlists.ofContainer(stored.get(id)?.description),
+    );
     const [container, ...others] = restricted.length > 0 ? restricted : found.slice(0, 1);
     // With a runtime other than runc, no paused container is found. Let the start continue anyway if the container
     // certainly has no allowlist.
     const isRuledOut = () =>
+      !isOnListedNetwork &&
       this.#adapter.files.containersFolder() !== undefined &&
-      !stored.existing().some((candidate) => allowlistOf(candidate) && hasAddress(candidate.description?.id ?? ""));
+      !stored.existing().some(({ description: own }) => own?.fromLabels.allowlist && hasAddress(own.id));
     if (container === undefined && description === undefined && isRuledOut()) return undefined;
     if (container === undefined || others.length > 0)
       throw new Error(

@@ -83,7 +83,7 @@ export class HostDocker implements Feature {
   ) {
     this.#context = context;
     const { containers, endpoints } = parts.overlay;
-    const adapter = new DockerAdapter(platform, context.store);
+    const adapter = new DockerAdapter(platform, context.store, containers.allowlists);
     const domain = parts.names.servedDomain();
     if (domain !== undefined) {
       const resolvers = new DockerResolvers(parts.names.server, { ...context, containers, endpoints, adapter });

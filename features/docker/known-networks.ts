@@ -5,8 +5,10 @@
 import type { NetworkInspectInfo } from "dockerode";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { jsonIn } from "../../base/json/values.ts";
-import type { Sent } from "../../host/runtimes/runtime-container.ts";
+import { labelsIn, type Sent } from "../../host/runtimes/runtime-container.ts";
 import { coalesced } from "../../host/serialize.ts";
+import { egressLabel } from "../containers/allowlist.ts";
+import type { HostAllowlists } from "../containers/host-allowlists.ts";
 import type { FeatureContext } from "../feature.ts";
 import { refusal } from "./error.ts";
 
@@ -23,6 +25,8 @@ export interface DockerNetwork {
   readonly mtu: number | undefined;
   /** Whether the network was created with `--ipv6`. */
   readonly ipv6: boolean;
+  /** The value of the label `weave.egress`. */
+  readonly egress: string | undefined;
 }
 
 type StoredNetwork = Pick<DockerNetwork, "name" | "isInternal" | "pool" | "mtu" | "ipv6">;
@@ -38,10 +42,12 @@ const keyPrefix = "docker/networks/";
 export class KnownNetworks {
   readonly #store: FeatureContext["store"];
   readonly #list: ListNetworks;
+  readonly #allowlists: Pick<HostAllowlists, "setNetworks">;
   /** The latest list of networks from Docker. The request may still be pending. */
   #latest: Promise<readonly DockerNetwork[] | undefined> | undefined;
 
-  constructor(store: FeatureContext["store"], list: ListNetworks) {
+  constructor(store: FeatureContext["store"], allowlists: Pick<HostAllowlists, "setNetworks">, list: ListNetworks) {
+    this.#allowlists = allowlists;
     this.#store = store;
     this.#list = list;
   }
@@ -97,6 +103,11 @@ export class KnownNetworks {
   });
 
   #keep(networks: readonly DockerNetwork[]): void {
+    // Store the lists first, because containers can join a network as soon as it is stored.
+    this.#allowlists.setNetworks(
+      "docker",
+      networks.map(({ id, name, egress }) => ({ id, network: name, label: egress })),
+    );
     const stored = new Set(this.#store.keys(keyPrefix));
     const added = networks.filter(({ id }) => !stored.has(keyPrefix + id));
     for (const { id } of networks) stored.delete(keyPrefix + id);
@@ -141,5 +152,6 @@ export function parseNetwork(sent: Sent<NetworkInspectInfo>): DockerNetwork {
     pool: open?.Gateway || undefined,
     mtu: Number(sent.Options?.[mtuOption]) || undefined,
     ipv6: sent.EnableIPv6 === true,
+    egress: labelsIn(sent.Labels)[egressLabel],
   };
 }

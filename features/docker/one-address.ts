@@ -6,7 +6,6 @@ import { ipOf } from "../../base/ip.ts";
 import { dockerPartOf, sandboxOf } from "../../host/containers/attachment.ts";
 import { ipProtocols } from "../../host/filter/tracked-connections.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
-import { allowlistOf } from "../containers/allowlist.ts";
 import { addressesOn, type EndpointRow } from "../containers/endpoint-row.ts";
 import { type Entered, interfaceOf, type NamespaceOwner } from "../containers/namespaces.ts";
 import type { Overlay } from "../containers/overlay.ts";
@@ -101,7 +100,7 @@ export class OneAddress implements NamespaceOwner<Plan> {
     const publishesUdp = rows.some(({ published }) => published?.some(({ protocol }) => protocol === "UDP"));
     return {
       egressPort: egress.port,
-      hasAllowlist: rows.some(allowlistOf),
+      hasAllowlist: this.#deps.containers.allowlists.restricts(rows),
       udpAddresses: publishesUdp ? egress.addresses : [],
       shown: first && { port: first.hostInterface, addresses: addressesOn(first) },
       isRestoring: this.#restoring.has(sandboxOf(arrived[0] as EndpointRow)),

@@ -15,7 +15,6 @@ import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { succeeds } from "../../host/kernel/table-changes.ts";
 import { queuesByName } from "../../host/serialize.ts";
-import { allowlistOf } from "../containers/allowlist.ts";
 import type { Namespace } from "../containers/container-kernel.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import { isPinned } from "../containers/host-routes.ts";
@@ -69,17 +68,26 @@ export class DockerResolvers implements NamespaceOwner<string> {
       sandboxes = this.#sandboxes();
       for (const key of before.difference(sandboxes)) this.#leave(key);
       for (const key of sandboxes.difference(before)) this.#startedAt.set(key, overlay.clock.now());
-      // Stop serving in containers that turn out to have an allowlist. A container that restarted with dockerd reveals
-      // its labels only now.
-      for (const key of put.filter(allowlistOf).flatMap((row) => sandboxOf(row) ?? []))
-        this.#stops.add(this.#bySandbox(key, () => this.#server.transport.stopIn(key)));
+      // A container that restarted with dockerd reveals its labels only now.
+      this.#stopInRestricted(put);
       this.#answer(put);
     });
+    overlay.containers.allowlists.revision.watch(() => this.#stopInRestricted(overlay.endpoints.all()));
     overlay.adapter.watchInspections(({ id }) =>
       this.#answer(overlay.endpoints.all().filter((row) => idOf(row) === id)),
     );
     overlay.adapter.starts.watch(() => this.setHasLocalNames(false));
     overlay.barrier.track(this.#stops);
+  }
+
+  #stopInRestricted(rows: readonly EndpointRow[]): void {
+    for (const key of this.#restrictedSandboxes(rows))
+      this.#stops.add(this.#bySandbox(key, () => this.#server.transport.stopIn(key)));
+  }
+
+  #restrictedSandboxes(rows: readonly EndpointRow[]): ReadonlySet<string> {
+    const { allowlists } = this.#overlay.containers;
+    return new Set(rows.flatMap((row) => (allowlists.restricts([row]) ? (sandboxOf(row) ?? []) : [])));
   }
 
   /**
@@ -88,7 +96,7 @@ export class DockerResolvers implements NamespaceOwner<string> {
    * may have led through the process of the previous dockerd.
    */
   async takeOver(): Promise<void> {
-    const shut = new Set(this.#overlay.endpoints.all().filter(allowlistOf).map(sandboxOf));
+    const shut = this.#restrictedSandboxes(this.#overlay.endpoints.all());
     for (const key of this.#sandboxes().difference(shut)) {
       const namespace = await this.#overlay.containers.kernel.namespaceOfSandbox(key);
       if (namespace !== undefined && this.#sandboxes().has(key) && !this.#failures.has(key))
@@ -120,7 +128,7 @@ export class DockerResolvers implements NamespaceOwner<string> {
    * (allowlist-guards.ts).
    */
   plan(rows: readonly EndpointRow[]): string | undefined {
-    if (rows.some(allowlistOf)) return undefined;
+    if (this.#overlay.containers.allowlists.restricts(rows)) return undefined;
     return rows.map(sandboxOf).find((key) => key !== undefined);
   }
 
@@ -146,7 +154,7 @@ export class DockerResolvers implements NamespaceOwner<string> {
 
   /** Whether some queries of this interface's container reach the mesh only by the redirection on the host. */
   needsRedirection(row: EndpointRow): boolean {
-    if (allowlistOf(row) !== undefined) return false;
+    if (this.#overlay.containers.allowlists.isRestricted(row)) return false;
     const sandbox = dockerPartOf(row)?.sandbox;
     return sandbox !== undefined && (sandbox.isDnsLate || this.#failures.has(sandbox.key));
   }

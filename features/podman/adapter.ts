@@ -23,7 +23,7 @@ import {
   type Sent,
   type SentInspection,
 } from "../../host/runtimes/runtime-container.ts";
-import { atMost } from "../../host/serialize.ts";
+import { atMost, coalesced } from "../../host/serialize.ts";
 import type {
   BridgedContainer,
   ContainerSpec,
@@ -31,9 +31,10 @@ import type {
   RuntimeAdapter,
 } from "../containers/container-spec.ts";
 import type { Reported } from "../containers/descriptions.ts";
+import type { HostAllowlists, RuntimeNetwork } from "../containers/host-allowlists.ts";
 import { sharedDetailsOf, shareLabel } from "../containers/shared-labels.ts";
 import { defaultNetworkName, numberOf } from "../networks/network.ts";
-import { NetworkJson } from "./call.ts";
+import { NetworkJson, runtimeNetworkOf } from "./call.ts";
 
 /** One of podman's networks, of any driver. */
 interface KnownNetwork {
@@ -90,7 +91,12 @@ export class PodmanAdapter implements RuntimeAdapter {
   /** Why `podman events` last exited. The next event clears it. */
   #eventsEnd: string | undefined;
 
-  constructor(podman: PodmanProgram) {
+  readonly #allowlists: HostAllowlists;
+  /** The networks that netavark has passed since the last listing began, which may therefore lack them. By id. */
+  readonly #noted = new Map<string, RuntimeNetwork>();
+
+  constructor(podman: PodmanProgram, allowlists: HostAllowlists) {
+    this.#allowlists = allowlists;
     this.#podman = podman;
   }
 
@@ -144,11 +150,16 @@ export class PodmanAdapter implements RuntimeAdapter {
   }
 
   /**
-   * Caches a network that netavark has passed to the plugin. This saves one run of podman during a container's start.
+   * Takes a network that netavark has passed to the plugin, and puts its allowlist in force. Caching the network saves
+   * one run of podman during a container's start.
+   * @throws STORE_FULL
    */
   noteNetwork(network: Fields): void {
     const known = parseNetwork(network);
     this.#networks.set(known.name, known);
+    const listed = runtimeNetworkOf(network);
+    this.#noted.set(listed.id, listed);
+    this.#allowlists.addNetwork(this.runtime, listed);
   }
 
   /** Whether podman's own DNS server answers on the network with this name. */
@@ -275,6 +286,11 @@ export class PodmanAdapter implements RuntimeAdapter {
     });
   }
 
+  /** The plugin's calls show each new network, so podman is run only if a network with a list may have been removed. */
+  async refreshNetworks(): Promise<void> {
+    if (this.#allowlists.hasNetworksOf(this.runtime)) await this.#readNetworks();
+  }
+
   async imageLabels(image: string): Promise<Readonly<Record<string, string>> | undefined> {
     const args = ["image", "inspect", "--format=json", image];
     const { status, stdout } = await this.#podman.run(args, { acceptStatus: [0, failed] });
@@ -312,10 +328,14 @@ export class PodmanAdapter implements RuntimeAdapter {
     return { labels: labelsIn(attributes as Reported["labels"]), image };
   }
 
-  async #readNetworks(): Promise<void> {
-    const networks = (await this.#ask(["network", "ls"])).map(parseNetwork);
-    this.#networks = new Map(networks.map((network) => [network.name, network]));
-  }
+  /** Reads podman's networks again, and deletes the allowlists of those that are gone. */
+  readonly #readNetworks = coalesced(async () => {
+    this.#noted.clear();
+    const listed = await this.#ask(["network", "ls"]);
+    this.#networks = new Map(listed.map(parseNetwork).map((network) => [network.name, network]));
+    const ours = listed.filter((sent) => sent["driver"] === "weave").map(runtimeNetworkOf);
+    this.#allowlists.setNetworks(this.runtime, [...ours, ...this.#noted.values()]);
+  });
 
   /**
    * Runs a podman command that prints a JSON list, and returns the list's objects.

@@ -12,6 +12,8 @@ import { atLeastFieldsOf, fieldsOf, optionalListOf, optionalObject, optionalText
 import { type Fields, isFields, parseJson, shown } from "../../base/json/values.ts";
 import { interfaceNamePattern } from "../../host/netlink/link.ts";
 import { unicastMac } from "../../host/spoofing/allowed-address.ts";
+import { assertNetworkLabelIsValid, egressLabel } from "../containers/allowlist.ts";
+import type { RuntimeNetwork } from "../containers/host-allowlists.ts";
 import type { AddressOwner } from "../containers/owners.ts";
 import { assertLabelsTakeEffect } from "../containers/weave-labels.ts";
 import { defaultNetworkName } from "../networks/network.ts";
@@ -54,6 +56,7 @@ const Subnet = fieldsOf({
 
 /** A network as podman passes it to a plugin, and as `podman network ls` prints it. */
 export const NetworkJson = fieldsOf({
+  id: optionalText,
   name: optionalText,
   driver: optionalText,
   options: v.optional(atLeastFieldsOf({ network: optionalText, subnet: optionalText, ip_range: optionalText }), {}),
@@ -109,6 +112,8 @@ export function inputOf(text: string): Fields {
 export function networkOf(given: Fields): PodmanNetwork {
   const network = read(NetworkJson, given);
   assertLabelsTakeEffect(network.labels, "network");
+  const listed = runtimeNetworkOf(given);
+  assertNetworkLabelIsValid(listed.network, listed.label);
   const { options } = network;
   const [first, ...more] = network.subnets;
   const ipamDriver = network.ipam_options.driver ?? "host-local";
@@ -135,6 +140,13 @@ export function networkOf(given: Fields): PodmanNetwork {
     hasDns: network.dns_enabled,
     hasIpv6: network.ipv6_enabled,
   };
+}
+
+/** Reads what decides the allowlist of a network whose driver is weave. @throws FIELD_INVALID */
+export function runtimeNetworkOf(given: Fields): RuntimeNetwork {
+  const { id = "", name = defaultNetworkName, options, labels } = read(NetworkJson, given);
+  const label = labels[egressLabel];
+  return { id, network: options.network ?? name, label: label === undefined ? undefined : String(label) };
 }
 
 /**

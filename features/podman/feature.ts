@@ -7,13 +7,14 @@ import type { HttpReply } from "../../api/routes.ts";
 import { version } from "../../api/version.ts";
 import { type Cidr, cidrContains, formatCidr, formatIpv4 } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
+import { ignoreError } from "../../base/ignored-errors.ts";
 import { read, wrongValue } from "../../base/json/read.ts";
 import { optionalObject } from "../../base/json/schema.ts";
 import type { Fields } from "../../base/json/values.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { isWeaveLabel } from "../../host/runtimes/container-labels.ts";
-import { allowlistOf, assertEnforceable, assertNoOtherNetworks, egressLabel } from "../containers/allowlist.ts";
+import { assertEnforceable, assertNoOtherNetworks, egressLabel } from "../containers/allowlist.ts";
 import { interfaceTable } from "../containers/allowlist-guards.ts";
 import { type Reported, settingsIn } from "../containers/descriptions.ts";
 import { checkedAddress } from "../containers/dns-name.ts";
@@ -23,7 +24,7 @@ import type { Overlay } from "../containers/overlay.ts";
 import type { RuntimeFollower } from "../containers/runtime-follower.ts";
 import { settingsOf } from "../containers/settings.ts";
 import type { Feature } from "../feature.ts";
-import { defaultNetworkName } from "../networks/network.ts";
+import { defaultNetworkName, numberOf } from "../networks/network.ts";
 import { PodmanAdapter } from "./adapter.ts";
 import {
   inputOf,
@@ -51,7 +52,7 @@ interface Parts {
 
 /** @param domain the mesh's DNS domain, or undefined if this host has no DNS server */
 export function podmanFeature(overlay: Overlay, domain: string | undefined, platform: PodmanPlatform): Feature {
-  const adapter = new PodmanAdapter(platform.program);
+  const adapter = new PodmanAdapter(platform.program, overlay.containers.allowlists);
   const follower = overlay.containers.follow(adapter, {
     swept: () => {},
     async running({ resolvConf, networks }) {
@@ -141,7 +142,8 @@ async function carryOut(parts: Parts, call: NetavarkRequest, signal: AbortSignal
 }
 
 /** Handles `podman network create`. podman stores the returned network, and passes it back in each later call. */
-async function create({ overlay }: Parts, input: Fields, signal: AbortSignal): Promise<Fields> {
+async function create(parts: Parts, input: Fields, signal: AbortSignal): Promise<Fields> {
+  const { overlay } = parts;
   const asked = networkOf(input);
   const network = { ...asked, name: asked.name ?? read(NetworkJson, input).name };
   const { subnet } = network;
@@ -149,7 +151,11 @@ async function create({ overlay }: Parts, input: Fields, signal: AbortSignal): P
   if (subnet !== undefined && (subnet.prefixLength < range.prefixLength || !cidrContains(range, subnet.address)))
     throw wrongValue("--subnet", formatCidr(subnet), `a part of the mesh's range ${formatCidr(range)}`);
   await overlay.ensureNetwork(network.name, subnet, signal);
-  return storedNetwork(input, network);
+  const stored = storedNetwork(input, network);
+  // An earlier network of this name may have left its list behind. podman answers when it has stored the new network.
+  void parts.adapter.refreshNetworks().catch(() => ignoreError("podman-networks-are-read-again"));
+  parts.adapter.noteNetwork(stored);
+  return stored;
 }
 
 /** Handles `setup`: connects a container to the network, and returns netavark's status block. */
@@ -213,7 +219,7 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
  * @throws as `describe`, `ContainerNames.ofSettings` and `assertEnforceable`
  */
 async function checkLabels({ overlay, domain }: Parts, setup: Setup, created: Reported | undefined): Promise<void> {
-  const { stored, names } = overlay.containers;
+  const { stored, names, allowlists } = overlay.containers;
   const labels = created?.labels ?? {};
   const description =
     created && Object.keys(labels).some(isWeaveLabel)
@@ -221,7 +227,11 @@ async function checkLabels({ overlay, domain }: Parts, setup: Setup, created: Re
       : stored.get(setup.owner.container)?.description;
   const settings = description ? settingsIn(description) : settingsOf(labels);
   names.ofSettings(settings);
-  assertEnforceable(setup.names[0] ?? "", settings, domain !== undefined);
+  const [name = ""] = setup.names;
+  const own = settings.allowlist && ({ scope: "container", name, entries: settings.allowlist } as const);
+  const ofNetwork = allowlists.ofNetwork(numberOf(setup.network.name ?? defaultNetworkName));
+  for (const list of [own ?? [], ofNetwork].flat())
+    assertEnforceable(name, list, { allowed: settings.allowed, hasDns: domain !== undefined });
 }
 
 /**
@@ -232,18 +242,23 @@ async function checkLabels({ overlay, domain }: Parts, setup: Setup, created: Re
  * @throws NETWORK_REFUSED, HOST_NFTABLES_REFUSED
  */
 async function guardInterfaces(
-  { containers: { kernel, stored }, endpoints }: Overlay,
+  { containers: { kernel, stored, allowlists }, endpoints }: Overlay,
   { owner, names: [name = ""] }: Setup,
   created: Reported | undefined,
   netns: string,
 ): Promise<void> {
-  if (!allowlistOf(stored.get(owner.container)) && !Object.hasOwn(created?.labels ?? {}, egressLabel)) return;
   const rows = endpoints.all().filter(({ containerId }) => containerId === owner.container);
+  const hasLabel =
+    allowlists.ofContainer(stored.get(owner.container)?.description) ||
+    Object.hasOwn(created?.labels ?? {}, egressLabel);
+  const list = hasLabel ? ({ scope: "container", name } as const) : allowlists.of(rows)[0];
+  if (list === undefined) return;
   const others = (await kernel.ethernetsIn(netns)).filter(
     (device) => !rows.some(({ inside }) => inside?.name === device),
   );
   assertNoOtherNetworks(
     name,
+    list,
     others.map((device) => `podman's network at its interface ${device}`),
   );
   const indexes = await kernel.peerIndexesOf(rows.map(({ hostInterface }) => hostInterface));

@@ -5,7 +5,7 @@
 import { ignoring } from "../../base/error.ts";
 import type { PodmanProgram } from "../../host/runtimes/podman.ts";
 import type { Task } from "../../host/system/periodic.ts";
-import { allowlistOf, egressLabel, unenforcedWarning } from "../containers/allowlist.ts";
+import { egressLabel, unenforcedWarning } from "../containers/allowlist.ts";
 import { type EndpointRow, idOf, sharesLabels } from "../containers/endpoint-row.ts";
 import { shareLabel, unsharedWarning } from "../containers/shared-labels.ts";
 import type { EndpointsView } from "../feature.ts";
@@ -14,7 +14,11 @@ const checkEveryMs = 5_000;
 
 /** For each label: its filter in `podman ps`, whether it is in effect on a row of `weave attach`, and its warning. */
 const checkedLabels = [
-  { filter: egressLabel, isInEffect: allowlistOf, warningFor: unenforcedWarning },
+  {
+    filter: egressLabel,
+    isInEffect: (row: EndpointRow) => row.description?.fromLabels.allowlist,
+    warningFor: unenforcedWarning,
+  },
   { filter: `${shareLabel}=true`, isInEffect: sharesLabels, warningFor: unsharedWarning },
 ];
 

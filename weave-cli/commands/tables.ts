@@ -24,6 +24,7 @@ const tables: readonly Table[] = [
   { everyday: ["dns"], load: () => import("./dns.ts") },
   { everyday: ["service"], load: () => import("./services.ts") },
   { everyday: ["policy"], load: () => import("./policy.ts") },
+  { everyday: [], load: () => import("./egress.ts") },
   { everyday: ["apply"], load: () => import("./mesh-file.ts") },
   { everyday: ["status", "doctor", "trace", "flows", "map", "logs"], load: () => import("./diagnosis.ts") },
   { everyday: [], load: () => import("./installation.ts") },

@@ -1,4 +1,5 @@
 /** `weave ps [CONTAINER...]`: lists attached containers. */
+import { allowlistName } from "../../api/allowlists.ts";
 import { WeaveClient } from "../../api/client.ts";
 import type { ContainerView } from "../../api/containers.ts";
 import { hostLabels } from "../../api/host-label.ts";
@@ -38,14 +39,21 @@ export async function ps(
 }
 
 function containersText(containers: readonly ContainerView[]): string {
+  const hasLists = containers.some(({ allowlists }) => allowlists);
   const rows = containers.map((container) => [
     nameOf(container),
     container.network ?? "weave",
     container.mac === null ? "-" : container.interface,
     container.addresses.join(",") || "-",
     container.ipv6.join(",") || "-",
+    ...(hasLists ? [egressText(container)] : []),
   ]);
-  return table([["CONTAINER", "NETWORK", "INTERFACE", "ADDRESS", "IPV6"], ...rows]);
+  return table([["CONTAINER", "NETWORK", "INTERFACE", "ADDRESS", "IPV6", ...(hasLists ? ["EGRESS"] : [])], ...rows]);
+}
+
+function egressText({ allowlists, mac }: ContainerView): string {
+  if (allowlists === undefined) return mac === null ? "-" : "no list";
+  return allowlists.map((list) => (list.scope === "container" ? "own list" : allowlistName(list))).join(", ");
 }
 
 function meshText(hosts: readonly HostContainersView[]): string {

@@ -12,7 +12,7 @@ import {
   setUpOf,
   trials,
 } from "../../../host/testing/packet-bench.ts";
-import { interfaceTable, resolverTable } from "../../containers/allowlist-guards.ts";
+import { interfaceTable, martiansTable, resolverTable } from "../../containers/allowlist-guards.ts";
 import { allowlistTables, ownRules } from "../rules.ts";
 
 /** The prefixes of each family's addresses. The number of a machine ends its address. */
@@ -43,17 +43,19 @@ const layout: Layout = {
       ip daddr 192.168.5.7 udp dport 53 dnat to ${linkLocalAddress}; }; }'`,
 };
 
-const job = ownRules("job", {
-  addresses: [
-    ...[...both("outside", 7, 1), ...both("mesh", 4)].map((address) => ({ address })),
-    ...both("outside", 8, 1).map((address) => ({ address, port: 80 })),
-  ],
-  networks: families.flatMap(({ lan, all }) => [
-    { network: `${lan}7/${all}` as Prefix },
-    { network: `${lan}8/${all}` as Prefix, port: 80 },
-  ]),
-});
-const other = ownRules("other", { addresses: [], networks: [] });
+const job = ownRules("job", [
+  {
+    addresses: [
+      ...[...both("outside", 7, 1), ...both("mesh", 4)].map((address) => ({ address })),
+      ...both("outside", 8, 1).map((address) => ({ address, port: 80 })),
+    ],
+    networks: families.flatMap(({ lan, all }) => [
+      { network: `${lan}7/${all}` as Prefix },
+      { network: `${lan}8/${all}` as Prefix, port: 80 },
+    ]),
+  },
+]);
+const other = ownRules("other", [{ addresses: [], networks: [] }]);
 const tables = allowlistTables([
   { key: "job", ports: ["job"], addresses: [...both("mesh", 2, 6), ...both("egress", 2)], ...job },
   { key: "other", ports: [], addresses: both("mesh", 3, 6), ...other },
@@ -226,7 +228,7 @@ const inside = [
 export const allowlistSetUps: readonly SetUp[] = [
   {
     ...setUpOf("allowlists", layout, tables, [...families.flatMap(trialsIn), ...onLink]),
-    isJudged: (rule) => !other.chain.rules.includes(rule),
+    isJudged: (rule) => !other.chains.some(({ rules }) => rules.includes(rule)),
   },
-  setUpOf("a container with an allowlist", container, [resolverTable, interfaceTable([101])], inside),
+  setUpOf("a container with an allowlist", container, [resolverTable, martiansTable, interfaceTable([101])], inside),
 ];

@@ -104,7 +104,7 @@ function journeyOn(lab: ReturnType<typeof egressLab>, runtime: string) {
       expect((await lab.queries()).filter((name) => !/^api\.example\.com$|\.example\.org$/.test(name))).toEqual([]);
       expect(await sh("h1", "weave trace job api.example.com:80 || true")).toContain("answered on TCP port 80");
       expect(await lab.says("h1", "weave trace job example.net:80")).toMatch(
-        /\(egress_label\)\nthe label weave\.egress of job does not allow/,
+        /\(egress_label\)\nthe allowlist of job does not allow/,
       );
       await soon(() => sh("h1", "weave flows job")).toMatch(/job +www\.example\.com .*denied by weave\.egress/);
     });
@@ -185,7 +185,7 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
     expect(await Promise.all([decided(own, 80), decided(forbidden.lan, 81), decided(own, 81)])).toEqual([
       expect.stringContaining(` > ${own}:80`),
       expect.stringContaining(` > ${forbidden.lan}:81`),
-      expect.stringMatching(`^egress_label.*Add ${own}:81 to the label`),
+      expect.stringMatching(`^egress_label.*weave egress add job ${own}:81`),
     ]);
     await lab.apply(networkPolicy("ci/closed", { policyTypes: ["Egress"] }));
     expect(await gets(own, 2, "other")).toBe(false);

@@ -1,0 +1,62 @@
+/** Egress allowlists in the API. */
+import * as v from "valibot";
+import { about, type Json, requestListOf, word } from "./schema.ts";
+
+export type AllowlistOwner = Json<typeof AllowlistOwner>;
+export const AllowlistOwner = v.object({
+  scope: about(
+    v.picklist(["container", "host", "mesh"]),
+    "`container`: one container's own list. `host`: a network's list on this host. `mesh`: a network's list on all hosts, which an admin has signed.",
+  ),
+  name: about(v.string(), "The name of the container or of the network."),
+});
+
+/** @example "job", "network jobs", "network jobs (mesh)" */
+export function allowlistName({ scope, name }: AllowlistOwner): string {
+  return { container: name, host: `network ${name}`, mesh: `network ${name} (mesh)` }[scope];
+}
+
+export type AllowlistView = Json<typeof AllowlistView>;
+export const AllowlistView = v.object({
+  ...AllowlistOwner.entries,
+  entries: about(v.array(v.string()), "The allowed destinations, such as `*.example.org:443`."),
+  initial: about(
+    v.nullable(v.array(v.string())),
+    "The entries in the label `weave.egress`. Null for a list of the mesh.",
+  ),
+  containers: about(v.array(v.string()), "The running containers of this host to which the list applies."),
+});
+
+export type AllowlistEdit = Json<typeof AllowlistEdit>;
+const AllowlistEdit = v.object({
+  container: v.optional(about(word, "The name or id of a container. Give either this field or `network`.")),
+  network: v.optional(about(word, "The name of a network that has a list on this host.")),
+  add: v.optional(requestListOf(word), []),
+  remove: v.optional(requestListOf(word), []),
+});
+
+export type EditedAllowlistView = Json<typeof EditedAllowlistView>;
+const EditedAllowlistView = v.object({
+  ...AllowlistView.entries,
+  changed: v.boolean(),
+  warnings: about(
+    v.array(v.string()),
+    "Why the edit does less than it seems to, such as another list that still denies an entry.",
+  ),
+});
+
+/** The API's operations for allowlists. `routes.ts` includes them in its table. */
+export const allowlistRoutes = {
+  "GET /v1/allowlists": {
+    summary: "List the egress allowlists of this host's containers and networks",
+    request: v.object({ container: v.optional(about(word, "Only the lists that apply to this container.")) }),
+    answer: v.array(AllowlistView),
+    errors: ["CONTAINER_UNKNOWN"],
+  },
+  "POST /v1/allowlists/edit": {
+    summary: "Add entries to a list, or remove them. The answer comes when the kernel enforces the new list",
+    request: AllowlistEdit,
+    answer: EditedAllowlistView,
+    errors: ["CONTAINER_UNKNOWN", "ALLOWLIST_UNKNOWN", "NETWORK_REFUSED"],
+  },
+} as const;

@@ -1,0 +1,185 @@
+/** The API's handlers that list and edit allowlists (`weave egress`). */
+import { type AllowlistView, allowlistName, type EditedAllowlistView } from "../../api/allowlists.ts";
+import { apiError } from "../../api/error.ts";
+import type { Handlers } from "../../api/routes.ts";
+import { isWildcard, matchesDomain } from "../../base/domain-pattern.ts";
+import { IpSet } from "../../base/ip-set.ts";
+import { shown } from "../../base/json/values.ts";
+import {
+  type Allowlist,
+  type AllowlistEntry,
+  type AppliedAllowlist,
+  allowCommand,
+  egressLabel,
+  formatEntry,
+  parseAllowlist,
+} from "../containers/allowlist.ts";
+import type { Description } from "../containers/descriptions.ts";
+import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import type { EditableAllowlist, HostAllowlists } from "../containers/host-allowlists.ts";
+import type { StoredContainers } from "../containers/stored-containers.ts";
+import type { EndpointsView } from "../feature.ts";
+
+interface Deps {
+  readonly lists: HostAllowlists;
+  readonly endpoints: EndpointsView<EndpointRow>;
+  readonly stored: Pick<StoredContainers, "existing">;
+  /** Resolves when the lists include those of the networks that Docker has just created. Never rejects. */
+  networksRead(): Promise<unknown>;
+  /** Refuses entries that this host could not enforce. @throws NETWORK_REFUSED */
+  assertEnforceable(list: AppliedAllowlist): void;
+  /** Resolves when the kernel enforces the current lists. */
+  applied(): Promise<unknown>;
+}
+
+/** The shortest prefix of a container's id that a command accepts. */
+const idPrefixLengthMin = 6;
+
+export function allowlistHandlers(deps: Deps): Pick<Handlers, "GET /v1/allowlists" | "POST /v1/allowlists/edit"> {
+  const { lists } = deps;
+  return {
+    async "GET /v1/allowlists"({ container }) {
+      await deps.networksRead();
+      const found =
+        container === undefined ? [...lists.ofContainers(), ...lists.ofNetworks()] : listsOf(deps, container).all;
+      return found.map((list) => viewOf(deps, list));
+    },
+    async "POST /v1/allowlists/edit"({ container, network, add, remove }) {
+      if ((container === undefined) === (network === undefined))
+        throw apiError("API_REQUEST_INVALID", "name either a container or a network", { field: "container" });
+      await deps.networksRead();
+      const targets = container === undefined ? hostListsOf(deps, network ?? "") : [ownListOf(deps, container)];
+      return edit(deps, targets, parseAllowlist(add), parseAllowlist(remove));
+    },
+  };
+}
+
+/** @param targets one list, or two if both Docker and podman have given the same network a list */
+async function edit(
+  deps: Deps,
+  targets: readonly EditableAllowlist[],
+  added: Allowlist,
+  removed: Allowlist,
+): Promise<EditedAllowlistView> {
+  const [first] = targets as [EditableAllowlist];
+  const present = new Set(targets.flatMap(({ entries }) => entries.map(formatEntry)));
+  const unwanted = new Set(removed.map(formatEntry));
+  // A mistyped entry must not look like a success, because its destination would stay open.
+  const [missing] = present.size > 0 ? unwanted.difference(present) : [];
+  if (missing !== undefined) {
+    const text = `the list of ${allowlistName(first)} has no entry ${missing}. weave egress ls shows its entries`;
+    throw apiError("ALLOWLIST_UNKNOWN", text, { entry: missing });
+  }
+  const edited = targets.map((list) => {
+    const texts = new Set([...list.entries, ...added].map(formatEntry)).difference(unwanted);
+    return { ...list, entries: parseAllowlist([...texts]) };
+  });
+  for (const list of edited) deps.assertEnforceable({ ...list, entries: added });
+  const changed = edited.some(({ entries }, at) => textOf(entries) !== textOf(targets[at]?.entries ?? []));
+  if (changed) deps.lists.edit(edited);
+  await deps.applied();
+  const [list] = edited as [EditableAllowlist];
+  const warnings = [...stillDenied(deps, list, added), ...stillAllowed(list, removed)];
+  return { ...viewOf(deps, list), changed, warnings };
+}
+
+const textOf = (entries: Allowlist) => entries.map(formatEntry).join();
+
+/** Warns of added entries that another list of the same containers lacks. */
+function stillDenied(deps: Deps, list: AppliedAllowlist, added: Allowlist): ReadonlySet<string> {
+  const others = boundBy(deps, list)
+    .flatMap((rows) => deps.lists.of(rows))
+    .filter((other) => !isSameList(other, list));
+  // A network's list needs no entry for a container of that network.
+  const mayLack = ({ scope }: AppliedAllowlist, entry: AllowlistEntry) =>
+    scope === "container" || !("name" in entry) || entry.name.includes(".");
+  const warnings = others.flatMap((other) =>
+    added
+      .filter((entry) => mayLack(other, entry) && !other.entries.some((wider) => covers(wider, entry)))
+      .map(formatEntry)
+      .map(
+        (text) =>
+          `the list of ${allowlistName(other)} applies too, and does not allow ${text}. Run${other.scope === "mesh" ? " on an admin" : ""}: ${allowCommand(other, text)}`,
+      ),
+  );
+  return new Set(warnings);
+}
+
+/** Warns of removed entries that a wider entry of the list still covers. */
+function stillAllowed({ entries }: AppliedAllowlist, removed: Allowlist): readonly string[] {
+  return removed.flatMap((entry) => {
+    const wider = entries.find((kept) => covers(kept, entry));
+    return wider ? `${formatEntry(entry)} is still allowed by the entry ${formatEntry(wider)}` : [];
+  });
+}
+
+/** Whether `wider` allows everything that `entry` does, as far as their text shows. */
+function covers(wider: AllowlistEntry, entry: AllowlistEntry): boolean {
+  if (wider.port !== undefined && wider.port !== entry.port) return false;
+  if ("network" in wider && "network" in entry) return IpSet.of([wider.network]).covers(entry.network);
+  if (!("name" in wider && "name" in entry)) return false;
+  return wider.name === entry.name || (isWildcard(wider.name) && matchesDomain(wider.name, entry.name));
+}
+
+/** @throws CONTAINER_UNKNOWN */
+function listsOf({ lists, endpoints, stored }: Deps, text: string) {
+  const running = endpoints.all().flatMap(({ description }) => description ?? []);
+  const known = [...running, ...stored.existing().flatMap(({ description }) => description ?? [])];
+  const description = containerMeant(text, known);
+  const rows = endpoints.all().filter((row) => idOf(row) === description.id);
+  const own = lists.ofContainer(description);
+  return { own, all: rows.length > 0 ? lists.of(rows) : [own ?? []].flat() };
+}
+
+/** @param known running containers first, because a removed one may still be stored under the same name */
+function containerMeant(text: string, known: readonly Description[]): Description {
+  const byId = text.length < idPrefixLengthMin ? [] : known.filter(({ id }) => id.startsWith(text));
+  const isUnique = new Set(byId.map(({ id }) => id)).size === 1;
+  const meant = known.find(({ name }) => name === text) ?? (isUnique ? byId[0] : undefined);
+  if (meant !== undefined) return meant;
+  const message = `no container ${shown(text)} has been on this host's networks. weave ps lists the containers; for a network's list, use --network`;
+  throw apiError("CONTAINER_UNKNOWN", message, { container: text });
+}
+
+/** @throws CONTAINER_UNKNOWN, ALLOWLIST_UNKNOWN */
+function ownListOf(deps: Deps, container: string): EditableAllowlist {
+  const { own, all } = listsOf(deps, container);
+  if (own !== undefined) return own;
+  const [other] = all;
+  const text = other
+    ? `${container} has no list of its own. To change the list of ${allowlistName(other)}, use --network ${other.name}${other.scope === "mesh" ? " --mesh" : ""}`
+    : `${container} has no allowlist, so it is not restricted. Create it with the label ${egressLabel}`;
+  throw apiError("ALLOWLIST_UNKNOWN", text, { container });
+}
+
+/** @throws ALLOWLIST_UNKNOWN */
+function hostListsOf({ lists }: Deps, network: string): readonly EditableAllowlist[] {
+  const found = lists.ofHost().filter(({ name }) => name === network);
+  if (found.length > 0) return found;
+  const text = lists.ofNetworks().some(({ name }) => name === network)
+    ? `the list of network ${network} belongs to the whole mesh. Run the command on an admin, with --mesh`
+    : `network ${shown(network)} has no allowlist on this host. Create it in Docker or podman with the label ${egressLabel}`;
+  throw apiError("ALLOWLIST_UNKNOWN", text, { network });
+}
+
+function isSameList(a: AppliedAllowlist, b: AppliedAllowlist): boolean {
+  return a.scope === b.scope && a.name === b.name;
+}
+
+/** Returns the interfaces of each running container to which the list applies. */
+function boundBy({ lists, endpoints }: Deps, list: AppliedAllowlist): readonly (readonly EndpointRow[])[] {
+  const containers = [...Map.groupBy(endpoints.all(), idOf).values()];
+  return containers.filter((rows) => lists.of(rows).some((other) => isSameList(other, list)));
+}
+
+function viewOf(deps: Deps, list: AppliedAllowlist & { readonly initial?: Allowlist }): AllowlistView {
+  return {
+    scope: list.scope,
+    name: list.name,
+    entries: list.entries.map(formatEntry),
+    initial: list.initial?.map(formatEntry) ?? null,
+    containers: boundBy(deps, list)
+      .map(([row]) => row?.description?.name ?? row?.name ?? "")
+      .toSorted(),
+  };
+}

@@ -1,0 +1,62 @@
+/** `weave egress ...`. */
+import type { Command } from "commander";
+import { command, lazily } from "./command.ts";
+
+const entries = {
+  title: "Entries",
+  entries: [
+    ["api.example.com", "the public addresses of this name"],
+    ["*.example.org", "the public addresses of all names below example.org"],
+    ["db", "the containers with this name"],
+    ["192.168.5.0/24", "this network or address"],
+    ["ENTRY:443", "only this TCP and UDP port"],
+  ],
+} as const;
+
+export function addCommands(program: Command): void {
+  program.commandsGroup("Networks, names and rules:");
+  const egress = command(program, {
+    usage: "egress",
+    summary: "Show and edit the destinations that containers may reach",
+    details:
+      "The label weave.egress on a container or a network creates an allowlist. A connection must pass every list that applies to its container. Edits take effect at once, and last until the container or network is removed.",
+    examples: [
+      ["egress ls", ""],
+      ["egress add agent pypi.org:443", ""],
+    ],
+  }).enablePositionalOptions();
+
+  command(egress, {
+    usage: "ls [container]",
+    summary: "List the allowlists and their entries",
+    examples: [
+      ["egress ls", ""],
+      ["egress ls agent", "only the lists that apply to this container"],
+    ],
+  }).action(lazily(async () => (await import("../containers/egress.ts")).list));
+
+  command(egress, {
+    usage: "add [container] [entries...]",
+    summary: "Allow more destinations",
+    details: "The container keeps running. weave flows shows what it has tried to reach.",
+    terms: entries,
+    examples: [
+      ["egress add agent pypi.org:443 files.pythonhosted.org:443", ""],
+      ["egress add --network jobs '*.debian.org'", "for all containers of a network"],
+    ],
+  })
+    .option("--network <NAME>", "edit this network's list on this host, and name no container")
+    .action(lazily(async () => (await import("../containers/egress.ts")).add));
+
+  command(egress, {
+    usage: "rm [container] [entries...]",
+    summary: "Remove entries, and end the connections that they allowed",
+    details: "Write each entry as weave egress ls shows it. A list without entries allows nothing.",
+    examples: [
+      ["egress rm agent pypi.org:443", ""],
+      ["egress rm --network jobs '*.debian.org'", ""],
+    ],
+  })
+    .option("--network <NAME>", "edit this network's list on this host, and name no container")
+    .action(lazily(async () => (await import("../containers/egress.ts")).remove));
+}
