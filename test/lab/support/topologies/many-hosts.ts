@@ -206,10 +206,13 @@ export class ManyHosts implements AsyncDisposable {
     return megabytesOf(await this.#pidsOf(host), "Anonymous");
   }
 
-  /** The names of the warnings and errors in the host's log, from all its launches. */
+  /** The names of the warnings and errors in the host's log, from all its launches, each with its code if it has one. */
   warnings(host: string): readonly string[] {
     const log = readFileSync(join(hostNamed(this.#lab, host).folder, "log/router.log"), "utf8");
-    return Array.from(log.matchAll(/^\{"level":[456]0,.*"msg":"(.*)"\}$/gm), ([, name]) => name as string);
+    return Array.from(log.matchAll(/^\{"level":[456]0,.*\}$/gm), ([line]) => {
+      const { msg, code } = JSON.parse(line) as { readonly msg: string; readonly code?: string };
+      return code === undefined ? msg : `${msg} (${code})`;
+    });
   }
 
   routerPid(host: string): number {
