@@ -19,6 +19,7 @@ import { LateValues } from "../base/late.ts";
 import { cniFeature } from "../cni/feature.ts";
 import { allowlistsContribution } from "../features/allowlists/decision.ts";
 import { AllowlistEnforcer } from "../features/allowlists/feature.ts";
+import { entryForNames } from "../features/allowlists/permissions.ts";
 import { NodeRole } from "../features/cluster/feature.ts";
 import { intrudersFeature } from "../features/cluster/intruders.ts";
 import { confinementFeature } from "../features/confinement/feature.ts";
@@ -411,7 +412,10 @@ export function featuresOf(
     runtimePortsContribution(() =>
       readRuntimePorts(containers.bridged(), table.all(), platform.policy.hasDockerProxy()),
     ),
-    allowlistsContribution(() => allowlists.facts()),
+    allowlistsContribution(
+      () => allowlists.facts(),
+      (address, isService) => entryForNames(directory.at(address)?.names ?? [], isService, config.dns.domain),
+    ),
     routesContribution(
       () => ({
         routes: routes.announcements.all(context.ipam().range),

@@ -35,7 +35,10 @@ const allowlistFacts = new HostFacts<readonly AllowlistFacts[]>("allowlists", li
 /** The addresses of the restricted containers. Unlike their permissions, they show nothing about their peers. */
 const restrictedFacts = new HostFacts<readonly string[]>("allowlisted", list(address), "members");
 
-const model: Model = {
+/** Returns the entry that allows the container at an address, or all replicas of its service. */
+type EntryNamer = (address: string, isService: boolean) => string | undefined;
+
+const modelWith = (entryAt: EntryNamer): Model => ({
   check(snapshot, hop) {
     const { host, entry, original } = hop;
     // The rules match the address before NAT, which a recorded translation has lost.
@@ -66,7 +69,7 @@ const model: Model = {
         `${restrictionText(client.name, own.list)}, so it may send only from its own addresses`,
       );
     const denying = lists.filter((facts) => !isPermitted(snapshot, facts, hop));
-    return denying.length === 0 ? undefined : refusal(snapshot, denying, client, hop);
+    return denying.length === 0 ? undefined : refusal(snapshot, denying, client, hop, entryAt);
   },
 
   portBoundaries(snapshot, host) {
@@ -74,7 +77,7 @@ const model: Model = {
     const entries = all.flatMap(({ names, permissions }) => [...names, ...permissions.networks]);
     return entries.flatMap(({ port }) => (port === undefined ? [] : [port, port + 1]));
   },
-};
+});
 
 /** Returns the container whose packet enters its own host on this hop, by whichever of its interfaces. */
 function senderAt({ entry, earlier, connection: { from } }: Hop): Endpoint | undefined {
@@ -98,7 +101,13 @@ function isPermitted(snapshot: Snapshot, { names, permissions }: AllowlistFacts,
   return permits({ ...permissions, addresses }, destination, protocol && { protocol, port });
 }
 
-function refusal(snapshot: Snapshot, denying: readonly AllowlistFacts[], client: Endpoint, hop: Hop) {
+function refusal(
+  snapshot: Snapshot,
+  denying: readonly AllowlistFacts[],
+  client: Endpoint,
+  hop: Hop,
+  entryAt: EntryNamer,
+) {
   const { destination, protocol, port } = hop.original;
   const mesh = snapshot.get(meshState);
   const isPublic = isPublicAddress(destination as Ip, mesh.ranges);
@@ -106,14 +115,13 @@ function refusal(snapshot: Snapshot, denying: readonly AllowlistFacts[], client:
   const resolved = isPublic && hop.exit.kind !== "host" ? hop.connection.names?.[0] : undefined;
   const hasPort = protocol === "tcp" || protocol === "udp";
   const literal = hasPort && familyOf(destination) === "IPv6" ? `[${destination}]` : destination;
-  const server = mesh.endpointAt(destination);
-  const wanted = `${resolved ?? server?.name ?? literal}${hasPort ? `:${port}` : ""}`;
+  // The rules see a replica's address, and only the service's name also covers later replicas.
+  const inMesh = entryAt(destination, hop.connection.to !== destination);
+  const wanted = `${resolved ?? inMesh ?? literal}${hasPort ? `:${port}` : ""}`;
   const isUnresolved = isPublic && resolved === undefined && denying.some(({ names }) => names.length > 0);
   const owners = denying.map(({ list }) => (list.scope === "container" ? client.name : allowlistName(list)));
-  // The rules see a replica's address, and only the service's name also covers later replicas.
-  const entry = hop.connection.to === destination ? wanted : `SERVICE${hasPort ? `:${port}` : ""}`;
   const commands = denying.map(
-    ({ list }) => `on ${list.scope === "mesh" ? "an admin" : hop.host.name}: ${allowCommand(list, entry)}`,
+    ({ list }) => `on ${list.scope === "mesh" ? "an admin" : hop.host.name}: ${allowCommand(list, wanted)}`,
   );
   return denied(
     "egress_label",
@@ -123,7 +131,7 @@ function refusal(snapshot: Snapshot, denying: readonly AllowlistFacts[], client:
   );
 }
 
-export function allowlistsContribution(read: () => readonly AllowlistFacts[]): Contribution {
+export function allowlistsContribution(read: () => readonly AllowlistFacts[], entryAt: EntryNamer): Contribution {
   const readRestricted = () => [...new Set(read().flatMap(({ sources }) => sources))];
-  return { model, readings: [allowlistFacts.from(read), restrictedFacts.from(readRestricted)] };
+  return { model: modelWith(entryAt), readings: [allowlistFacts.from(read), restrictedFacts.from(readRestricted)] };
 }

@@ -5,6 +5,7 @@
 import { isWildcard, matchesDomain } from "../../base/domain-pattern.ts";
 import { type Ip, prefixContains, prefixOf } from "../../base/ip.ts";
 import type { Allowlist, AppliedAllowlist } from "../containers/allowlist.ts";
+import type { RecordEntry } from "../containers/record-entry.ts";
 import { withoutDomain } from "../dns/answer.ts";
 import type { Resolution } from "../dns/resolutions.ts";
 import type { Service } from "../policy/verdict.ts";
@@ -26,6 +27,17 @@ export function entriesFor(allowlist: Allowlist, name: string, domain: string): 
   // for exact names, `*.example.org` would also match `x.example.org.DOMAIN`.
   const matches = (pattern: string) => (isWildcard(pattern) ? matchesDomain(pattern, name) : forms.includes(pattern));
   return allowlist.filter((entry) => "name" in entry && matches(entry.name));
+}
+
+/**
+ * Returns the entry that allows a container with these DNS names. Only a name in the mesh's domain allows a container.
+ * @param isService whether the entry should allow all replicas of the container's service
+ */
+export function entryForNames(names: RecordEntry["names"], isService: boolean, domain: string): string | undefined {
+  const usable = names.filter(({ name }) => name.endsWith(`.${domain}`));
+  const best = usable.find((name) => (isService ? name.isService : !name.isAlias)) ?? usable[0];
+  const short = best && withoutDomain(best.name, { domain });
+  return short?.includes(".") ? best?.name : short;
 }
 
 export interface Sources {

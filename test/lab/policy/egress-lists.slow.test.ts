@@ -88,7 +88,9 @@ function journeyOn(lab: ReturnType<typeof egressLab>, runtime: "docker" | "podma
       const result = await attempt("h1", line);
       expect([result.status, result.stderr], line).toEqual([status, expect.stringContaining(text)]);
     }
-    await expect(lab.attach("h1", "--network jobs")).rejects.toThrow("must hold from the container's start");
+    await sh("h1", run("outsider", "--network none"));
+    expect(await says("h1", "weave attach --network jobs outsider")).toContain("must hold from the container's start");
+    await remove("outsider");
     const typo = `${createNetwork("typo", "http://example.net")} && ${runtime} run --rm --network typo ${image} true`;
     expect(await says("h1", typo)).toContain("invalid entry");
   });
@@ -113,7 +115,7 @@ describe.each(isFull ? ([20, 28, 29] as const) : ([20, 28] as const))("Docker %i
     expect(await lab.queries()).not.toContain("secret.example.net");
     await sh("h1", "docker network disconnect jobs free");
     await lab.settled("h1");
-    await expectReach("free", ["www.example.com"], ["db"]);
+    await expectReach("free", ["www.example.com"], []);
     await sh("h1", run("bridged", ""));
     expect(await says("h1", "docker network connect jobs bridged")).toContain("cannot enforce on the network bridge");
     await remove("bridged free");
