@@ -5,6 +5,7 @@ import type { Handlers } from "../../api/routes.ts";
 import { isWildcard, matchesDomain } from "../../base/domain-pattern.ts";
 import { IpSet } from "../../base/ip-set.ts";
 import { shown } from "../../base/json/values.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import {
   type Allowlist,
   type AllowlistEntry,
@@ -23,7 +24,7 @@ import type { EndpointsView } from "../feature.ts";
 interface Deps {
   readonly lists: HostAllowlists;
   readonly endpoints: EndpointsView<EndpointRow>;
-  readonly stored: Pick<StoredContainers, "existing">;
+  readonly stored: Pick<StoredContainers, "get" | "existing">;
   /** Resolves when the lists include those of the networks that Docker has just created. Never rejects. */
   networksRead(): Promise<unknown>;
   /** Refuses entries that this host could not enforce. @throws NETWORK_REFUSED */
@@ -127,8 +128,10 @@ function listsOf({ lists, endpoints, stored }: Deps, text: string) {
   const known = [...running, ...stored.existing().flatMap(({ description }) => description ?? [])];
   const description = containerMeant(text, known);
   const rows = endpoints.all().filter((row) => idOf(row) === description.id);
-  const own = lists.ofContainer(description);
-  return { own, all: rows.length > 0 ? lists.of(rows) : [own ?? []].flat() };
+  // A stopped container has no rows, so take the networks on which it last ran.
+  const networks = rows.length > 0 ? rows : (stored.get(description.id)?.addresses ?? []);
+  const interfaces = [{ network: defaultNetwork, description }, ...networks];
+  return { own: lists.ofContainer(description), all: lists.of(interfaces) };
 }
 
 /** @param known running containers first, because a removed one may still be stored under the same name */

@@ -40,7 +40,7 @@ import { allowlistTables, type OwnRules, ownRules, type Sender } from "./rules.t
 
 interface Deps extends Pick<FeatureContext, "kernel" | "event" | "controllers">, Omit<ScreenDeps, "listsOf"> {
   readonly lists: HostAllowlists;
-  readonly stored: Pick<StoredContainers, "existing">;
+  readonly stored: Pick<StoredContainers, "get" | "existing">;
   readonly directory: Pick<DirectoryView, "all" | "revision">;
   /** Resolves when `lists` has those of the networks that the runtimes have now. Never rejects. */
   networksRead(): Promise<unknown>;

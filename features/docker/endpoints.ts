@@ -21,6 +21,7 @@ import { isPinned, mainRoutesOf } from "../containers/host-routes.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import { type AddressOwner, ownerBy } from "../containers/owners.ts";
 import { assertLabelsTakeEffect } from "../containers/weave-labels.ts";
+import { defaultNetworkName } from "../networks/network.ts";
 import type { StartingContainer } from "./adapter.ts";
 import { inAddressOrder, positionAmong } from "./address-order.ts";
 import { interfacePrefix, ipv6For, isDefault, ownerFor, ownerOf } from "./addresses.ts";
@@ -326,7 +327,11 @@ async function sandboxFor(
 function assertListsTakeEffect(row: EndpointRow, container: StartingContainer, { containers }: Overlay): void {
   const { name, labels, joining, networks, ownNetworks } = container;
   assertLabelsTakeEffect(joining.labels, "network");
-  assertNetworkLabelIsValid(joining.name, joining.labels[egressLabel]);
+  // A Docker network with the subnet of `weave` is that network, whatever its name.
+  assertNetworkLabelIsValid(
+    row.network === defaultNetwork ? defaultNetworkName : joining.name,
+    joining.labels[egressLabel],
+  );
   const [ofNetwork] = containers.allowlists.of([row, ...networks]);
   const list = labels?.[egressLabel] === undefined ? ofNetwork : ({ scope: "container", name } as const);
   const others = ownNetworks.map((network) => `the network ${network.name}`);

@@ -118,6 +118,9 @@ describe.each(isFull ? ([20, 28, 29] as const) : ([20, 28] as const))("Docker %i
     await expectReach("free", ["www.example.com"], []);
     await sh("h1", run("bridged", ""));
     expect(await says("h1", "docker network connect jobs bridged")).toContain("cannot enforce on the network bridge");
+    await sh("h1", "docker stop -t0 job");
+    expect(await sh("h1", "weave egress ls job")).toContain("network jobs");
+    await sh("h1", "docker start job");
     await remove("bridged free");
   });
 
