@@ -57,8 +57,8 @@ function journeyOn(lab: ReturnType<typeof egressLab>, runtime: "docker" | "podma
   });
 
   test("a container passes both its own list and its network's, and each can be edited while it runs", async () => {
-    await sh("h1", run("agent", "--network jobs -l weave.egress=api.example.com,a.example.org"));
-    await expectReach("agent", ["api.example.com"], ["a.example.org", "db"]);
+    await sh("h1", run("agent", `--network jobs -l weave.egress=api.example.com,a.example.org,${forbidden.ipv4}`));
+    await expectReach("agent", ["api.example.com"], ["a.example.org", "db", forbidden.ipv4]);
     expect(await says("h1", "weave egress add agent db b.example.org:80")).toContain(
       "does not allow b.example.org:80. Run: weave egress add --network jobs b.example.org:80",
     );
