@@ -65,6 +65,17 @@ const SettingsView = v.object({
     ),
     "The networks that this host may use.",
   ),
+  allowlists: about(
+    v.array(
+      v.object({
+        network: v.string(),
+        entries: about(v.array(v.string()), "The entries that are allowed, in their canonical form."),
+        problem: about(v.nullable(v.string()), "Why the list allows less than an admin wrote."),
+        by,
+      }),
+    ),
+    "The networks' mesh-wide allowlists. A list outlasts its network. Empty unless this host is an admin.",
+  ),
   policies: about(
     v.array(
       v.object({

@@ -157,6 +157,9 @@ export const FlowEndView = v.object({
       "For the end `to`: the services of which it is a replica. The client may have used a service address or the replica's own. Absent on the map.",
     ),
   ),
+  networks: v.optional(
+    about(v.array(integer), "The numbers of the container's separate networks. Only its own host records them."),
+  ),
   namespace: v.optional(
     about(
       v.string(),

@@ -200,7 +200,7 @@ paths:
           description: "Default: all kinds that are in use."
           schema:
             type: array
-            items: {enum: [policies, members, invitations, routes, names, ports], type: string}
+            items: {enum: [policies, members, invitations, routes, names, ports, allowlists], type: string}
             maxItems: 1000
         - name: except
           in: query
@@ -232,7 +232,7 @@ paths:
                 properties:
                   kinds:
                     type: array
-                    items: {enum: [policies, members, invitations, routes, names, ports], type: string}
+                    items: {enum: [policies, members, invitations, routes, names, ports, allowlists], type: string}
                     description: The kinds of restriction that the report covers.
                   enforced: {type: boolean, description: True if every listed host that is not offline enforces them.}
                   hosts:
@@ -1521,6 +1521,127 @@ paths:
                 required: [scope, name, entries, initial, containers, changed, warnings]
         default:
           description: Failure, CONTAINER_UNKNOWN, ALLOWLIST_UNKNOWN, NETWORK_REFUSED
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/allowlists/mesh/{network}:
+    put:
+      summary: Create or replace a network's mesh-wide allowlist. The network need not exist yet
+      parameters:
+        - name: network
+          in: path
+          required: true
+          description: The name of a separate network.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [entries]
+              properties:
+                entries:
+                  type: array
+                  items: {type: string, minLength: 1, maxLength: 4096}
+                  maxItems: 1000
+                  description: Entries as in the label `weave.egress`, such as `*.example.org:443`.
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  network: {type: string}
+                  before:
+                    anyOf: [{type: array, items: {type: string}}, {type: "null"}]
+                    description: "The entries that were allowed. Null: there was no list."
+                  after:
+                    anyOf: [{type: array, items: {type: string}}, {type: "null"}]
+                    description: "The entries that are allowed now. Null: there is no list."
+                  warnings: {type: array, items: {type: string}, description: Why the edit does less than it seems to.}
+                  changed: {type: boolean, description: "False: it was already so."}
+                required: [network, before, after, warnings, changed]
+        default:
+          description: Failure, NOT_AN_ADMIN, NETWORK_INVALID, NETWORK_REFUSED
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+    patch:
+      summary: Add and remove entries of a network's mesh-wide allowlist. Adding creates the list
+      parameters:
+        - name: network
+          in: path
+          required: true
+          description: The name of a separate network.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema:
+              type: object
+              required: []
+              properties:
+                add:
+                  type: array
+                  items: {type: string, minLength: 1, maxLength: 4096}
+                  maxItems: 1000
+                  description: Entries as in the label `weave.egress`, such as `*.example.org:443`.
+                  default: []
+                remove:
+                  type: array
+                  items: {type: string, minLength: 1, maxLength: 4096}
+                  maxItems: 1000
+                  description: Entries as in the label `weave.egress`, such as `*.example.org:443`.
+                  default: []
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  network: {type: string}
+                  before:
+                    anyOf: [{type: array, items: {type: string}}, {type: "null"}]
+                    description: "The entries that were allowed. Null: there was no list."
+                  after:
+                    anyOf: [{type: array, items: {type: string}}, {type: "null"}]
+                    description: "The entries that are allowed now. Null: there is no list."
+                  warnings: {type: array, items: {type: string}, description: Why the edit does less than it seems to.}
+                  changed: {type: boolean, description: "False: it was already so."}
+                required: [network, before, after, warnings, changed]
+        default:
+          description: Failure, NOT_AN_ADMIN, NETWORK_INVALID, NETWORK_REFUSED, NETWORK_UNKNOWN, ALLOWLIST_UNKNOWN, HOSTS_OUTDATED
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+    delete:
+      summary: Delete a network's mesh-wide allowlist, so that it no longer restricts the network's containers
+      parameters:
+        - name: network
+          in: path
+          required: true
+          description: The name of a separate network.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  network: {type: string}
+                  before:
+                    anyOf: [{type: array, items: {type: string}}, {type: "null"}]
+                    description: "The entries that were allowed. Null: there was no list."
+                  after:
+                    anyOf: [{type: array, items: {type: string}}, {type: "null"}]
+                    description: "The entries that are allowed now. Null: there is no list."
+                  warnings: {type: array, items: {type: string}, description: Why the edit does less than it seems to.}
+                  changed: {type: boolean, description: "False: it was already so."}
+                required: [network, before, after, warnings, changed]
+        default:
+          description: Failure, NOT_AN_ADMIN, NETWORK_INVALID, NETWORK_REFUSED, ALLOWLIST_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/services:
     get:
@@ -4945,6 +5066,24 @@ paths:
                         ofRuntime: {type: boolean, description: "Docker, podman or a CNI plugin created it."}
                       required: [name, subnet, ipv6, users, ofRuntime]
                     description: The networks that this host may use.
+                  allowlists:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        network: {type: string}
+                        entries:
+                          type: array
+                          items: {type: string}
+                          description: The entries that are allowed, in their canonical form.
+                        problem:
+                          anyOf: [{type: string}, {type: "null"}]
+                          description: Why the list allows less than an admin wrote.
+                        by:
+                          anyOf: [{type: string}, {type: "null"}]
+                          description: The key of the admin that last changed the setting.
+                      required: [network, entries, problem, by]
+                    description: The networks' mesh-wide allowlists. A list outlasts its network. Empty unless this host is an admin.
                   policies:
                     type: array
                     items:
@@ -5000,7 +5139,7 @@ paths:
                       required: [key, name]
                     description: "The members that were accepted with `PUT /v1/settings/accepted`. `implied`: by applying a policy, and only
                       for policies."
-                required: [self, range, domain, own, networks, policies, grants, confinements, accepted]
+                required: [self, range, domain, own, networks, allowlists, policies, grants, confinements, accepted]
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -6689,6 +6828,10 @@ components:
           items: {type: string}
           description: "For the end `to`: the services of which it is a replica. The client may have used a service address or the
             replica's own. Absent on the map."
+        networks:
+          type: array
+          items: {type: integer}
+          description: The numbers of the container's separate networks. Only its own host records them.
         namespace:
           type: string
           description: This and the following fields describe a container as policies saw it when the flow began. They are absent
@@ -6765,6 +6908,10 @@ components:
                     items: {type: string}
                     description: "For the end `to`: the services of which it is a replica. The client may have used a service address or the
                       replica's own. Absent on the map."
+                  networks:
+                    type: array
+                    items: {type: integer}
+                    description: The numbers of the container's separate networks. Only its own host records them.
                   namespace:
                     type: string
                     description: This and the following fields describe a container as policies saw it when the flow began. They are absent
@@ -6908,6 +7055,10 @@ components:
               items: {type: string}
               description: "For the end `to`: the services of which it is a replica. The client may have used a service address or the
                 replica's own. Absent on the map."
+            networks:
+              type: array
+              items: {type: integer}
+              description: The numbers of the container's separate networks. Only its own host records them.
             namespace:
               type: string
               description: This and the following fields describe a container as policies saw it when the flow began. They are absent
@@ -7405,6 +7556,10 @@ components:
                     items: {type: string}
                     description: "For the end `to`: the services of which it is a replica. The client may have used a service address or the
                       replica's own. Absent on the map."
+                  networks:
+                    type: array
+                    items: {type: integer}
+                    description: The numbers of the container's separate networks. Only its own host records them.
                   namespace:
                     type: string
                     description: This and the following fields describe a container as policies saw it when the flow began. They are absent
@@ -7470,6 +7625,10 @@ components:
                     items: {type: string}
                     description: "For the end `to`: the services of which it is a replica. The client may have used a service address or the
                       replica's own. Absent on the map."
+                  networks:
+                    type: array
+                    items: {type: integer}
+                    description: The numbers of the container's separate networks. Only its own host records them.
                   namespace:
                     type: string
                     description: This and the following fields describe a container as policies saw it when the flow began. They are absent

@@ -53,6 +53,7 @@ import {
   SuccessionView,
   VouchRequest,
 } from "./members.ts";
+import { meshAllowlistRoutes } from "./mesh-allowlists.ts";
 import { settingsRoutes } from "./mesh-file.ts";
 import {
   EventView,
@@ -369,6 +370,7 @@ export const routes = {
   },
   ...networkRoutes,
   ...allowlistRoutes,
+  ...meshAllowlistRoutes,
   ...serviceRoutes,
   ...decisionRoutes,
   "POST /v1/expose": {

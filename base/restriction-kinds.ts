@@ -15,6 +15,8 @@ export const restrictionKinds = [
   "names",
   /** Approvals of published ports. */
   "ports",
+  /** The mesh-wide allowlists of separate networks. */
+  "allowlists",
 ] as const;
 
 export type RestrictionKind = (typeof restrictionKinds)[number];

@@ -12,9 +12,10 @@ const field = "$needs";
 
 /**
  * The traffic that a host blocks if it cannot read a value: that of all containers, or of those in one namespace. An
- * `approval` only grants access, so it is enough that the host ignores it.
+ * `approval` only grants access, so it is enough that the host ignores it. A network is the scope of its mesh-wide
+ * allowlist, which the host then treats as empty.
  */
-export type Scope = "containers" | `namespace/${string}` | "approval";
+export type Scope = "containers" | `namespace/${string}` | `network/${string}` | "approval";
 
 export interface Requirement {
   /** The lowest feature level at which a host can enforce the value. */
@@ -44,6 +45,11 @@ export function namespaceIn(scope: string): string | undefined {
   return /^namespace\/(.*)$/.exec(scope)?.[1];
 }
 
+/** Returns the network to which a scope is limited, if any. */
+export function networkIn(scope: string): string | undefined {
+  return /^network\/(.*)$/.exec(scope)?.[1];
+}
+
 /** Adds the envelope to a value. A value of the first level needs none, because every release can read it. */
 export function withRequirement(value: object, requirement: Requirement): object {
   return requirement.level > firstLevel ? { [field]: requirement, ...value } : value;
@@ -58,8 +64,14 @@ export function requirementIn(json: unknown): Requirement | undefined {
   const { level, scope } = isFields(json[field]) ? json[field] : {};
   return {
     level: v.is(wholeNumber(firstLevel, Number.MAX_SAFE_INTEGER), level) ? level : featureLevel + 1,
-    scope: scope === "approval" ? scope : namespaceScope((typeof scope === "string" && namespaceIn(scope)) || ""),
+    scope: readScope(typeof scope === "string" ? scope : ""),
   };
+}
+
+function readScope(text: string): Scope {
+  if (text === "approval") return text;
+  const network = networkIn(text);
+  return network === undefined ? namespaceScope(namespaceIn(text) ?? "") : `network/${network}`;
 }
 
 /** Returns a parsed value without its envelope, or undefined if this release is too old for it. */

@@ -184,8 +184,13 @@ export class SharedValueMap<Name extends string, Value> {
     return derived({ revision: this.#revision }, () => this.get(key));
   }
 
+  /** Returns the keys of all values, including those that this release cannot read. */
+  keys(): readonly KeyOf<Name>[] {
+    return [...this.#keys.values()];
+  }
+
   all(): readonly (readonly [KeyOf<Name>, Value])[] {
-    return [...this.#keys.values()].flatMap((key) => {
+    return this.keys().flatMap((key) => {
       const value = this.get(key);
       return value === undefined ? [] : [[key, value] as const];
     });

@@ -14,11 +14,11 @@ import type { RunPaths } from "../api/paths.ts";
 import type { ReadyView } from "../api/status.ts";
 import type { Cidr } from "../base/address.ts";
 import { cached } from "../base/cached.ts";
-import { Variable } from "../base/input.ts";
 import { LateValues } from "../base/late.ts";
 import { cniFeature } from "../cni/feature.ts";
 import { allowlistsContribution } from "../features/allowlists/decision.ts";
 import { AllowlistEnforcer } from "../features/allowlists/feature.ts";
+import { MeshAllowlists } from "../features/allowlists/mesh-lists.ts";
 import { entryForNames } from "../features/allowlists/permissions.ts";
 import { NodeRole } from "../features/cluster/feature.ts";
 import { intrudersFeature } from "../features/cluster/intruders.ts";
@@ -161,7 +161,8 @@ export function featuresOf(
   };
   const record = new HostRecord({ ...context, isExposed, testedKeys }, table, storedNames, stored);
   const directory = new Directory(context, record);
-  const lists = new HostAllowlists({ ...context, table, stored, meshLists: new Variable(new Map()) });
+  const meshAllowlists = new MeshAllowlists({ ...context, networks, serviceRange: config.serviceRange });
+  const lists = new HostAllowlists({ ...context, table, stored, meshLists: meshAllowlists.lists });
   const containers = new Containers(
     { ...context, networks, table, record, stored, storedNames, allowlists: lists },
     config.dns.domain,
@@ -371,6 +372,7 @@ export function featuresOf(
     names: containers.names,
     publications: publish.stored,
     discovery: discovery.served,
+    allowlists: () => meshAllowlists.settings(),
   });
   const nodeRole = new NodeRole({
     ...context,
@@ -415,6 +417,11 @@ export function featuresOf(
     allowlistsContribution(
       () => allowlists.facts(),
       (address, isService) => entryForNames(directory.at(address)?.names ?? [], isService, config.dns.domain),
+      () => ({
+        lists: meshAllowlists.lists.get(),
+        domain: config.dns.domain,
+        replicasOf: (name, interfaces) => names.replicasOf(name, interfaces),
+      }),
     ),
     routesContribution(
       () => ({
@@ -454,6 +461,7 @@ export function featuresOf(
     docker,
     overview,
     flows,
+    meshAllowlists,
     allowlists,
     publish,
     returnRoutes,
@@ -509,6 +517,7 @@ export function featuresOf(
     networkDeclarations,
     returnRoutes,
     record,
+    meshAllowlists,
     // Allowlists can name containers, so they begin after the directory is complete.
     allowlists,
     // Services need the complete directory too, and DNS needs their addresses.

@@ -209,6 +209,8 @@ export const modules: Readonly<Record<string, Module>> = {
   "features/plan": {
     job: "predicts which recorded connections a change denies or allows",
     imports: [
+      "features/allowlists",
+      "features/containers",
       "features/host-access",
       "features/networks",
       "features/policy",
@@ -364,6 +366,7 @@ export const modules: Readonly<Record<string, Module>> = {
       "weave-cli",
       "mesh/members",
       "features",
+      "features/allowlists",
       "features/containers",
       "features/discovery",
       "features/host-access",

@@ -6,13 +6,15 @@ import { type DomainPattern, matchesDomain } from "../../base/domain-pattern.ts"
 import { familyOf, type Ip } from "../../base/ip.ts";
 import { isPublicAddress } from "../../base/public-address.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
-import { allowCommand, restrictionText } from "../containers/allowlist.ts";
+import { type Allowlist, allowCommand, restrictionText } from "../containers/allowlist.ts";
 import type { Hop } from "../decision/connection.ts";
 import { factFields } from "../decision/interface-facts.ts";
 import { type Endpoint, meshState } from "../decision/mesh.ts";
 import { type Contribution, denied, type Model, missingFacts } from "../decision/model.ts";
-import { HostFacts, type Snapshot } from "../decision/snapshot.ts";
-import { permits } from "./permissions.ts";
+import { HostFacts, SharedState, type Snapshot } from "../decision/snapshot.ts";
+import type { MeshNames } from "../dns/mesh-names.ts";
+import { numberOf } from "../networks/network.ts";
+import { permissionsOf, permits } from "./permissions.ts";
 
 const { address, prefix, name, list } = factFields;
 const port = v.optional(factFields.port);
@@ -35,6 +37,17 @@ const allowlistFacts = new HostFacts<readonly AllowlistFacts[]>("allowlists", li
 /** The addresses of the restricted containers. Unlike their permissions, they show nothing about their peers. */
 const restrictedFacts = new HostFacts<readonly string[]>("allowlisted", list(address), "members");
 
+interface MeshLists {
+  /** The lists that admins have signed, by the name of their network. */
+  readonly lists: ReadonlyMap<string, Allowlist>;
+  /** The mesh's DNS domain. */
+  readonly domain: string;
+  readonly replicasOf: MeshNames["replicasOf"];
+}
+
+/** A plan changes this part, and judges recorded connections by it. Running containers are judged by their host's facts. */
+export const meshListsState = new SharedState<MeshLists>("mesh-wide allowlists");
+
 /** Returns the entry that allows the container at an address, or all replicas of its service. */
 type EntryNamer = (address: string, isService: boolean) => string | undefined;
 
@@ -45,6 +58,10 @@ const modelWith = (entryAt: EntryNamer): Model => ({
     const client = senderAt(hop);
     if (client === undefined || hop.translatedBy === "recorded") return undefined;
     if (entry.kind === "container" && original.destination === linkLocalAddress) return undefined;
+    const denyingInPlan = meshListsOfRecorded(snapshot, client, hop).filter(
+      (facts) => !isPermitted(snapshot, facts, hop),
+    );
+    if (denyingInPlan.length > 0) return refusal(snapshot, denyingInPlan, client, hop, entryAt);
     const all = snapshot.facts(host.key, allowlistFacts);
     if (all === undefined) {
       const restricted = snapshot.facts(host.key, restrictedFacts);
@@ -52,7 +69,10 @@ const modelWith = (entryAt: EntryNamer): Model => ({
       const isRestricted = client.addresses.some((own) => restricted.includes(own));
       return isRestricted ? missingFacts(host, `the allowlists of ${client.name}`) : undefined;
     }
-    const lists = all.filter(({ sources }) => client.addresses.some((own) => sources.includes(own)));
+    const lists = all.filter(
+      ({ sources, list }) =>
+        client.addresses.some((own) => sources.includes(own)) && !(client.recordedNetworks && list.scope === "mesh"),
+    );
     const [own] = lists;
     if (own === undefined) return undefined;
     if (entry.kind === "outside")
@@ -78,6 +98,34 @@ const modelWith = (entryAt: EntryNamer): Model => ({
     return entries.flatMap(({ port }) => (port === undefined ? [] : [port, port + 1]));
   },
 });
+
+/**
+ * Works out what the mesh-wide lists allow the client of a recorded connection on this hop. Its host's facts cannot say,
+ * because the container may have stopped, and the lists may be those of a plan.
+ */
+function meshListsOfRecorded(snapshot: Snapshot, client: Endpoint, hop: Hop): readonly AllowlistFacts[] {
+  const { recordedNetworks } = client;
+  if (recordedNetworks === undefined) return [];
+  const { lists, domain, replicasOf } = snapshot.get(meshListsState);
+  const { destination } = hop.original;
+  const server = snapshot.get(meshState).endpointAt(destination);
+  const interfaces = recordedNetworks.map((network) => ({ network }));
+  const serverNames = server ? [`${server.name}.${domain}`, ...(hop.connection.names ?? [])] : [];
+  const isServer = (name: string) => serverNames.includes(name) || serverNames.includes(`${name}.${domain}`);
+  return [...lists].flatMap(([name, entries]) => {
+    if (!recordedNetworks.includes(numberOf(name))) return [];
+    const permissions = permissionsOf(entries)({
+      inMesh: (listed) => (isServer(listed) ? [destination] : replicasOf(listed, interfaces)),
+      neighbours: server?.recordedNetworks && server.network === numberOf(name) ? [destination] : [],
+      isOwn: () => hop.exit.kind === "host",
+      // `isPermitted` takes the resolved names from the connection.
+      resolutions: [],
+      isPublic: () => false,
+    });
+    const names = entries.filter((entry) => "name" in entry);
+    return { sources: [], list: { scope: "mesh", name }, names, permissions };
+  });
+}
 
 /** Returns the container whose packet enters its own host on this hop, by whichever of its interfaces. */
 function senderAt({ entry, earlier, connection: { from } }: Hop): Endpoint | undefined {
@@ -131,7 +179,14 @@ function refusal(
   );
 }
 
-export function allowlistsContribution(read: () => readonly AllowlistFacts[], entryAt: EntryNamer): Contribution {
+export function allowlistsContribution(
+  read: () => readonly AllowlistFacts[],
+  entryAt: EntryNamer,
+  readMeshLists: () => MeshLists,
+): Contribution {
   const readRestricted = () => [...new Set(read().flatMap(({ sources }) => sources))];
-  return { model: modelWith(entryAt), readings: [allowlistFacts.from(read), restrictedFacts.from(readRestricted)] };
+  return {
+    model: modelWith(entryAt),
+    readings: [allowlistFacts.from(read), restrictedFacts.from(readRestricted), meshListsState.from(readMeshLists)],
+  };
 }

@@ -80,7 +80,7 @@ async function edit(
   if (changed) deps.lists.edit(edited);
   await deps.applied();
   const [list] = edited as [EditableAllowlist];
-  const warnings = [...stillDenied(deps, list, added), ...stillAllowed(list, removed)];
+  const warnings = [...stillDenied(deps, list, added), ...stillAllowed(list.entries, removed)];
   return { ...viewOf(deps, list), changed, warnings };
 }
 
@@ -107,7 +107,7 @@ function stillDenied(deps: Deps, list: AppliedAllowlist, added: Allowlist): Read
 }
 
 /** Warns of removed entries that a wider entry of the list still covers. */
-function stillAllowed({ entries }: AppliedAllowlist, removed: Allowlist): readonly string[] {
+export function stillAllowed(entries: Allowlist, removed: Allowlist): readonly string[] {
   return removed.flatMap((entry) => {
     const wider = entries.find((kept) => covers(kept, entry));
     return wider ? `${formatEntry(entry)} is still allowed by the entry ${formatEntry(wider)}` : [];

@@ -7,8 +7,7 @@ import { apiError } from "../../api/error.ts";
 import type { Cidr } from "../../base/address.ts";
 import type { Controller } from "../../base/controller.ts";
 import { derived, type Input, Revision } from "../../base/input.ts";
-import { IpSet } from "../../base/ip-set.ts";
-import { areSameItems } from "../../base/lists.ts";
+import { abridged, areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
@@ -18,6 +17,7 @@ import {
   type Allowlist,
   type AppliedAllowlist,
   assertEnforceable,
+  assertOutsideServiceRange,
   egressLabel,
   restrictionText,
 } from "../containers/allowlist.ts";
@@ -38,7 +38,9 @@ import type { AllowlistsPlatform } from "./platform.ts";
 import { AllowlistScreen, type ScreenDeps } from "./query-screen.ts";
 import { allowlistTables, type OwnRules, ownRules, type Sender } from "./rules.ts";
 
-interface Deps extends Pick<FeatureContext, "kernel" | "event" | "controllers">, Omit<ScreenDeps, "listsOf"> {
+interface Deps
+  extends Pick<FeatureContext, "kernel" | "event" | "controllers" | "barrier">,
+    Omit<ScreenDeps, "listsOf"> {
   readonly lists: HostAllowlists;
   readonly stored: Pick<StoredContainers, "get" | "existing">;
   readonly directory: Pick<DirectoryView, "all" | "revision">;
@@ -77,6 +79,7 @@ interface Plan extends Sender, OwnRules {
 /** How often br_netfilter is checked. The kernel does not announce that another program has unloaded it. */
 const checkBridgesEveryMs: Millis = 1_000;
 const overflowShownMs: Millis = 3_600_000;
+const gapsShown = 3;
 
 export class AllowlistEnforcer implements Feature {
   readonly name = "allowlists";
@@ -130,6 +133,15 @@ export class AllowlistEnforcer implements Feature {
       assertEnforceable: (list) => this.#assertEnforceable(list.name, list, undefined),
       applied: () => this.#applied(),
     });
+    const problem = () => describeGaps(this.#restricted.get());
+    deps.barrier.track({
+      name: "the containers under a mesh-wide allowlist",
+      enforces: ["allowlists"],
+      get problem() {
+        return problem();
+      },
+      pending: () => undefined,
+    });
   }
 
   async begin(): Promise<void> {
@@ -154,12 +166,7 @@ export class AllowlistEnforcer implements Feature {
   }
 
   #assertEnforceable(container: string, list: AppliedAllowlist, allowed: readonly string[] | undefined): void {
-    const serviceAddresses = IpSet.of([this.#deps.serviceRange]);
-    for (const entry of list.entries)
-      if ("network" in entry && serviceAddresses.covers(entry.network)) {
-        const text = `the entry ${entry.network} in the allowlist of ${allowlistName(list)} is in the service range. It would allow nothing, because lists apply to the replica's own address. List the service's name`;
-        throw apiError("NETWORK_REFUSED", text, { container });
-      }
+    assertOutsideServiceRange(list, this.#deps.serviceRange);
     assertEnforceable(container, list, { allowed, hasDns: this.#deps.names.servedDomain() !== undefined });
   }
 
@@ -293,6 +300,22 @@ export class AllowlistEnforcer implements Feature {
       this.#deps.event(event("warn", "egress-not-enforced", { reason }));
     this.#reported = warnings;
   }
+}
+
+/**
+ * Names the containers that can bypass a mesh-wide list, so that this host does not confirm the list to an admin. The
+ * text is short enough for the barrier's answer; the host's warnings have the remedies.
+ */
+function describeGaps(restricted: ReadonlyMap<string, Restricted>): string | undefined {
+  const gaps = [...restricted.values()].flatMap(({ rows, lists }) => {
+    if (!lists.some(({ scope }) => scope === "mesh")) return [];
+    const name = rows[0]?.name;
+    if (!rows.some(startsClosed))
+      return `${name} was added by weave attach or CNI, so its DNS queries can bypass the list`;
+    const [other] = rows.flatMap(({ ownNetworks = [] }) => ownNetworks);
+    return other ? `${name} is also on the network ${other.name}, whose driver is not weave` : [];
+  });
+  return gaps.length === 0 ? undefined : abridged(gaps, gapsShown, "; ");
 }
 
 /** Groups restricted interfaces by container, and looks up the addresses in the mesh that each container may reach. */

@@ -4,8 +4,10 @@
  */
 import { type AllowlistOwner, allowlistName } from "../../api/allowlists.ts";
 import { apiError } from "../../api/error.ts";
+import type { Cidr } from "../../base/address.ts";
 import { type DomainPattern, parseDomainPattern } from "../../base/domain-pattern.ts";
 import { familyOf, ipOf, type Prefix, parseIp, parseNetwork, prefixOf } from "../../base/ip.ts";
+import { IpSet } from "../../base/ip-set.ts";
 import { shown } from "../../base/json/values.ts";
 import { defaultNetworkName } from "../networks/network.ts";
 
@@ -77,7 +79,8 @@ export function restrictionText(container: string, list: AllowlistOwner): string
     : `${container} is under the allowlist of ${allowlistName(list)}`;
 }
 
-function parseEntry(text: string): AllowlistEntry | undefined {
+/** Returns undefined if the entry is invalid. */
+export function parseEntry(text: string): AllowlistEntry | undefined {
   // An IPv6 address with a port needs brackets, or the port would look like its last group (RFC 3986, 3.2.2).
   const [, bracketed, plain, digits] = /^(?:\[(.*:.*)\]|([^:]*))(?::(\d+))?$/.exec(text) ?? [];
   const destination = bracketed ?? plain ?? text;
@@ -119,6 +122,16 @@ export function assertEnforceable(
     throw refusal("so it cannot send from additional addresses. Remove weave.allow-address or --allow-address");
   if (!hasDns && list.entries.some((entry) => "name" in entry))
     throw refusal("whose names need weave's DNS server. Launch the router without --no-dns, or list only addresses");
+}
+
+/** Refuses an entry that names service addresses. @throws NETWORK_REFUSED */
+export function assertOutsideServiceRange(list: AppliedAllowlist, serviceRange: Cidr): void {
+  const serviceAddresses = IpSet.of([serviceRange]);
+  for (const entry of list.entries)
+    if ("network" in entry && serviceAddresses.covers(entry.network)) {
+      const text = `the entry ${entry.network} in the allowlist of ${allowlistName(list)} is in the service range. It would allow nothing, because lists apply to the replica's own address. List the service's name`;
+      throw apiError("NETWORK_REFUSED", text, { [list.scope === "container" ? "container" : "network"]: list.name });
+    }
 }
 
 /**

@@ -54,6 +54,8 @@ export interface Endpoint {
    * assumed to have a route to the destination.
    */
   readonly isRecorded?: boolean | undefined;
+  /** For the container of a recorded connection: the numbers of all its networks. */
+  readonly recordedNetworks?: readonly number[] | undefined;
   /** For a recorded endpoint that is not on the mesh but on its runtime's bridge: its address there. */
   readonly egressAddress?: string | undefined;
 }

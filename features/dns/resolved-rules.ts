@@ -50,7 +50,7 @@ export class ResolvedRules {
     this.controller = controllers.add({
       name: spec.name,
       warningKind: "policy",
-      enforces: ["policies"],
+      enforces: ["policies", "allowlists"],
       inputs: { versions },
       apply: async ({ versions }) => {
         // While a change is being written, and after it has failed, the kernel may have either version.

@@ -12,6 +12,7 @@ import { getOrCreate, setLatest } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import { isClosed } from "../../host/containers/attachment.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
+import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import { addressesOn, type EndpointRow, idOf, sharesLabels } from "../containers/endpoint-row.ts";
 import { publicLabelsOf } from "../containers/shared-labels.ts";
@@ -206,9 +207,15 @@ export class Holders {
       for (const address of egress) setLatest(this.#egressAddresses, address, true, 4 * addressesMax);
       return [...addressesOn(row), ...egress];
     };
+    // An address on Docker's egress interface does not show the container's networks, whose allowlists apply to it.
+    const onSeparate = Map.groupBy(
+      rows.filter(({ network }) => network !== defaultNetwork),
+      idOf,
+    );
     return new Map(
       rows.flatMap((row) => {
-        const holder = this.#holderOfRow(row);
+        const networks = onSeparate.get(idOf(row))?.map(({ network }) => network);
+        const holder = networks ? { ...this.#holderOfRow(row), networks } : this.#holderOfRow(row);
         return getOrCreate(this.#addressesByRow, row, () => addressesOf(row)).map(
           (address) => [address, holder] as const,
         );

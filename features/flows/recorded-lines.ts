@@ -42,6 +42,7 @@ const end = v.pipe(
     host: v.nullable(name),
     ended: v.optional(v.boolean()),
     services: v.optional(v.array(dnsName)),
+    networks: v.optional(v.array(wholeNumber(1, 65_535))),
     namespace: v.optional(v.pipe(v.string(), v.check(isNamespace))),
     labels: v.optional(checkedLabels),
     resolvers: v.optional(v.array(address)),

@@ -2,7 +2,7 @@
 import { featureLevel } from "../../api/feature-level.ts";
 import { jsonIn } from "../../base/json/values.ts";
 import { needsAdmin } from "../../gossip/shared-values.ts";
-import { requirementIn, type Scope } from "../requirement.ts";
+import { networkIn, requirementIn, type Scope } from "../requirement.ts";
 import type { SharedValue } from "../shared-value.ts";
 
 /** Returns the kind of a shared value, or undefined if this release does not know it. */
@@ -25,11 +25,15 @@ export interface Demand {
 export function demandOf(name: string, value: Uint8Array | undefined, kindOf: KindOf): Demand | undefined {
   if (!needsAdmin(name) || value === undefined) return undefined;
   const stated = requirementIn(jsonIn(value));
-  if (stated !== undefined && stated.level > featureLevel)
-    return { name, ...stated, fault: `needs feature level ${stated.level}` };
   const kind = kindOf(name);
-  if (kind === undefined) return stated && { name, ...stated, level: undefined, fault: "is of an unknown kind" };
-  const invalid = kind.declaration.check?.(name, value);
+  const invalid = kind?.declaration.check?.(name, value);
+  // A network is closed by the code that reads its allowlist, so no other value can limit its scope to a network.
+  const closable = (scope: Scope) =>
+    networkIn(scope) === undefined || scope === invalid?.scope ? scope : "containers";
+  if (stated !== undefined && stated.level > featureLevel)
+    return { name, level: stated.level, scope: closable(stated.scope), fault: `needs feature level ${stated.level}` };
+  if (kind === undefined)
+    return stated && { name, scope: closable(stated.scope), level: undefined, fault: "is of an unknown kind" };
   if (invalid !== undefined)
     return { name, scope: invalid.scope, level: undefined, fault: `cannot be read (${invalid.reason})` };
   return stated && { name, ...stated, fault: undefined };

@@ -61,7 +61,8 @@ test.each([
   ["a newer policy", "policy/shop/db", needing("namespace/shop"), oldInShop],
   ["a newer cluster policy", "cluster-policy/all", { ...cluster, ...needing("containers") }, allOld],
   ["a newer kind of policy", "rate-limit/shop/db", needing("namespace/shop"), oldInShop],
-  ["an unknown scope", "rate-limit/db", needing("network/db"), allOld],
+  ["an unknown scope", "rate-limit/db", needing("zone/db"), allOld],
+  ["an unknown kind with the scope of an allowlist", "rate-limit/db", needing("network/db"), allOld],
   ["a malformed envelope", "rate-limit/db", needing(7, "two"), allOld],
   ["an unknown kind that claims a known level", "rate-limit/db", needing("namespace/shop", featureLevel), inShop],
   [
@@ -91,6 +92,13 @@ test("a host says that it blocks a scope only while its rules are in force", asy
   expect(levels.problem()).toContain(", but home may have failed to block all traffic of its containers in");
   kernel.problem = undefined;
   expect(levels.problem()).toContain(", so home blocks all traffic of its containers in the namespace shop.");
+});
+
+test("an unreadable allowlist closes no policy's scope, and puts only the allowlists in doubt", async () => {
+  const { context, levels, closed } = await launch({ "allowlist/0123456789abcdef/ci": needing("network/ci") });
+  expect(closed()).toEqual([]);
+  expect(levels.problem()).toContain("so home blocks its containers' connections out of the network ci.");
+  expect([context.barrier.failures("allowlists").length, context.barrier.failures("policies").length]).toEqual([1, 0]);
 });
 
 test("an unreadable namespace closes all containers, because any rule may deny peers by its labels", async () => {

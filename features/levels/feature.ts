@@ -12,7 +12,7 @@ import { abridged } from "../../base/lists.ts";
 import type { RestrictionKind } from "../../base/restriction-kinds.ts";
 import { levelOfTerms } from "../../mesh/members/terms.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
-import { type Closure, namespaceIn, type Scope } from "../requirement.ts";
+import { type Closure, namespaceIn, networkIn, type Scope } from "../requirement.ts";
 import { announcedLevel, hostLevels } from "./announcement.ts";
 import type { MixedReleases } from "./decision.ts";
 import { type Demand, demandOf, type KindOf } from "./demands.ts";
@@ -27,6 +27,7 @@ const subjects = {
   "the policies": ["policies"],
   "the members' terms": ["members"],
   "the approvals": ["routes", "names", "ports"],
+  "the mesh-wide allowlists": ["allowlists"],
 } as const;
 
 interface Problem {
@@ -146,7 +147,7 @@ export class FeatureLevels implements Feature {
   }
 
   #closed(): readonly Closure[] {
-    const demands = this.#sortedDemands().filter(({ scope }) => scope !== "approval");
+    const demands = this.#sortedDemands().filter(({ scope }) => subjectOf(scope) === "the policies");
     const members = demands.length === 0 ? [] : this.#members();
     // This host's name is never listed, so another host's announcement cannot change the rules here.
     const ownName = members.find(({ peer }) => peer === this.#deps.self)?.name;
@@ -162,8 +163,7 @@ export class FeatureLevels implements Feature {
   #valueProblems(): readonly Problem[] {
     return this.#sortedDemands().flatMap(({ name, scope, fault }) => {
       if (fault === undefined) return [];
-      const subject = scope === "approval" ? "the approvals" : "the policies";
-      return { subject, cause: `${name} ${fault}`, duty: dutyOf(scope) };
+      return { subject: subjectOf(scope), cause: `${name} ${fault}`, duty: dutyOf(scope) };
     });
   }
 
@@ -192,8 +192,16 @@ export class FeatureLevels implements Feature {
   }
 }
 
+function subjectOf(scope: Scope): Problem["subject"] {
+  if (scope === "approval") return "the approvals";
+  return networkIn(scope) === undefined ? "the policies" : "the mesh-wide allowlists";
+}
+
 function dutyOf(scope: Scope): Problem["duty"] {
   if (scope === "approval") return { verb: "ignore", object: "that approval" };
+  const network = networkIn(scope);
+  if (network !== undefined)
+    return { verb: "block", object: `its containers' connections out of the network ${network}` };
   const namespace = namespaceIn(scope);
   const where = namespace === undefined ? "" : ` in the namespace ${namespace}`;
   return { verb: "block", object: `all traffic of its containers${where}` };

@@ -24,6 +24,7 @@ export interface SettingsDeps extends FeatureContext {
   readonly routes: Pick<MeshRoutes, "announcements" | "accepted">;
   readonly discovery: Pick<ServedNetworks, "get">;
   publications(): readonly Publication[];
+  allowlists(): SettingsView["allowlists"];
 }
 
 export function ownSettings(deps: SettingsDeps): HostSettings {
@@ -80,6 +81,7 @@ export function settingsView(deps: SettingsDeps): SettingsView {
       users: hosts ?? [],
       ofRuntime: networks.isOfRuntime(name),
     })),
+    allowlists: isAdmin ? deps.allowlists() : [],
     policies: (isAdmin ? stored : []).flatMap(({ name, value, by }) => {
       const kind = policyValues.find((kind) => kind.keyOf(name));
       // A newer release's object keeps its envelope, so that an exported file is refused rather than applied in part.

@@ -7,6 +7,7 @@ import type { Decisions } from "../decision/feature.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { HostPolicy } from "../policy/host-policy.ts";
 import { type RecordsDeps, readRecords } from "../suggest/records.ts";
+import { allowlistPreviews } from "./allowlist-previews.ts";
 import { effectsOf } from "./effect.ts";
 import { policyPreviews } from "./policy-previews.ts";
 import type { Prediction, Previews, State } from "./preview.ts";
@@ -25,7 +26,12 @@ type Preview = (state: State) => Prediction;
 const judgedAtOnce = 100;
 
 export function planFeature(deps: Deps): Feature {
-  const previews = { ...policyPreviews(deps.policy, deps.peerKeyOf), ...routePreviews(deps), ...publishPreviews(deps) };
+  const previews = {
+    ...policyPreviews(deps.policy, deps.peerKeyOf),
+    ...routePreviews(deps),
+    ...publishPreviews(deps),
+    ...allowlistPreviews,
+  };
   return {
     name: "plans",
     handlers: {

@@ -111,6 +111,7 @@ function endpointOf(mesh: Mesh, end: End, host: PeerKey): Endpoint | undefined {
     isPod: clusterOf(end) !== undefined,
     resolvers,
     isRecorded: true,
+    recordedNetworks: type === "container" ? [narrowest?.number ?? 0, ...(end.networks ?? [])] : undefined,
     egressAddress: isInRange || isFloating ? undefined : address,
   };
 }

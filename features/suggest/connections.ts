@@ -91,7 +91,10 @@ function merge(records: readonly FlowRecordView[], endOf: (end: FlowEndView) => 
     const key = `${fromNumber} ${toNumber} ${protocol} ${port} ${outcome === "denied"}`;
     const before = distinct.get(key);
     const latest = before !== undefined && before.lastMs <= lastMs ? before : { from, to, protocol, port, lastMs };
-    distinct.set(key, { ...latest, outcome: before?.outcome === "answered" ? "answered" : outcome });
+    // Only the client's own host records its networks.
+    const networks = latest.from.networks ?? from.networks ?? before?.from.networks;
+    const client = networks === latest.from.networks ? latest.from : { ...latest.from, networks };
+    distinct.set(key, { ...latest, from: client, outcome: before?.outcome === "answered" ? "answered" : outcome });
   }
   return [...distinct.values()];
 }

@@ -4,6 +4,7 @@
  */
 
 import type { RestrictionKind } from "../../base/restriction-kinds.ts";
+import { meshAllowlistVersions } from "../../features/allowlists/mesh-record.ts";
 import { intruderReports } from "../../features/cluster/intruders.ts";
 import { roleApprovals, roleRequests } from "../../features/cluster/node-roles.ts";
 import { trustedUnderlays } from "../../features/confinement/feature.ts";
@@ -52,6 +53,7 @@ export const kinds: readonly Kind[] = [
   roleApprovals,
   intruderReports,
   hostLevels,
+  meshAllowlistVersions,
 ];
 
 /** Returns undefined if this release does not know the value's kind. */

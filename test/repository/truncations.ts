@@ -127,6 +127,7 @@ export const truncations: Readonly<Record<string, readonly string[]>> = {
     "base/host-id.ts 6",
     "crypto/session-keys.ts 32",
     "datapath/kernel/settings.ts 16",
+    "features/allowlists/mesh-record.ts 16",
     "features/containers/container-mac.ts 5",
     "features/host-access/host-address.ts 4",
     "features/policy/compiler/names.ts 24",

@@ -1,6 +1,7 @@
 /** `weave egress ...`. */
 import type { Command } from "commander";
 import { command, lazily } from "./command.ts";
+import { withWaitOptions } from "./wait-options.ts";
 
 const entries = {
   title: "Entries",
@@ -35,20 +36,21 @@ export function addCommands(program: Command): void {
     ],
   }).action(lazily(async () => (await import("../containers/egress.ts")).list));
 
-  command(egress, {
+  const add = command(egress, {
     usage: "add [container] [entries...]",
     summary: "Allow more destinations",
-    details: "The container keeps running. weave flows shows what it has tried to reach.",
+    details:
+      "The container keeps running. weave flows shows what it has tried to reach. With --mesh, the first entry creates the list, which denies all other destinations outside the network.",
     terms: entries,
     examples: [
       ["egress add agent pypi.org:443 files.pythonhosted.org:443", ""],
       ["egress add --network jobs '*.debian.org'", "for all containers of a network"],
+      ["egress add --network jobs --mesh pypi.org:443", "on all hosts"],
     ],
-  })
-    .option("--network <NAME>", "edit this network's list on this host, and name no container")
-    .action(lazily(async () => (await import("../containers/egress.ts")).add));
+  });
+  withListOptions(add).action(lazily(async () => (await import("../containers/egress.ts")).add));
 
-  command(egress, {
+  const remove = command(egress, {
     usage: "rm [container] [entries...]",
     summary: "Remove entries, and end the connections that they allowed",
     details: "Write each entry as weave egress ls shows it. A list without entries allows nothing.",
@@ -56,7 +58,24 @@ export function addCommands(program: Command): void {
       ["egress rm agent pypi.org:443", ""],
       ["egress rm --network jobs '*.debian.org'", ""],
     ],
-  })
+  });
+  withListOptions(remove).action(lazily(async () => (await import("../containers/egress.ts")).remove));
+
+  const unrestrict = command(egress, {
+    usage: "unrestrict <network>",
+    summary: "Delete a network's mesh-wide allowlist",
+    details: "Run it on an admin. The lists of single containers and hosts stay in force.",
+    examples: [["egress unrestrict jobs", ""]],
+  });
+  withWaitOptions(unrestrict).action(lazily(async () => (await import("../containers/mesh-egress.ts")).unrestrict));
+}
+
+function withListOptions(made: Command): Command {
+  made
     .option("--network <NAME>", "edit this network's list on this host, and name no container")
-    .action(lazily(async () => (await import("../containers/egress.ts")).remove));
+    .option(
+      "--mesh",
+      "with --network, on an admin: edit the list that binds all hosts, and wait until they enforce it",
+    );
+  return withWaitOptions(made);
 }

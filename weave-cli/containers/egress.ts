@@ -3,12 +3,14 @@ import { type AllowlistView, allowlistName } from "../../api/allowlists.ts";
 import { WeaveClient } from "../../api/client.ts";
 import { apiError } from "../../api/error.ts";
 import { abridged } from "../../base/lists.ts";
+import type { WaitOptions } from "../enforcement.ts";
 import { note, print, withProgress } from "../output.ts";
 import { table } from "../render.ts";
+import { editMeshList } from "./mesh-egress.ts";
 
-interface Options {
-  readonly json?: boolean;
+interface Options extends WaitOptions {
   readonly network?: string;
+  readonly mesh?: boolean;
 }
 
 const containersShownMax = 4;
@@ -43,7 +45,12 @@ export function remove(first: string | undefined, others: readonly string[], opt
   return edit("rm", [first ?? [], others].flat(), options);
 }
 
-async function edit(verb: "add" | "rm", words: readonly string[], { json = false, network }: Options): Promise<void> {
+async function edit(verb: "add" | "rm", words: readonly string[], options: Options): Promise<void> {
+  const { json = false, network, mesh = false } = options;
+  if (mesh && network === undefined)
+    throw apiError("API_REQUEST_INVALID", "--mesh needs --network NAME, because only a network has a mesh-wide list");
+  if (!mesh && (options.timeout !== undefined || options.allHosts))
+    throw apiError("API_REQUEST_INVALID", "--timeout and --all-hosts need --mesh, because other lists bind one host");
   const [container, ...texts] = network === undefined ? words : [undefined, ...words];
   // Accept commas too, so that a label's value can be pasted.
   const entries = texts.flatMap((text) => text?.split(/[\s,]+/) ?? []).filter((entry) => entry !== "");
@@ -52,7 +59,9 @@ async function edit(verb: "add" | "rm", words: readonly string[], { json = false
       "API_REQUEST_INVALID",
       `name a container or a network, and at least one entry, as in: weave egress ${verb} ${network === undefined ? (container ?? "CONTAINER") : `--network ${network}`} api.example.com:443`,
     );
-  const request = { container, network, ...(verb === "add" ? { add: entries } : { remove: entries }) };
+  const change = verb === "add" ? { add: entries } : { remove: entries };
+  if (mesh && network !== undefined) return editMeshList(network, change, options);
+  const request = { container, network, ...change };
   const edited = await withProgress("applying the list", new WeaveClient().call("POST /v1/allowlists/edit", request));
   const [done, preposition] = verb === "add" ? ["added", "to"] : ["removed", "from"];
   print({ json }, edited, ({ changed }) =>

@@ -40,7 +40,7 @@ const heading = "# yaml-language-server: $schema=/usr/share/weave/mesh.schema.js
 /** A list or mapping whose JSON has fewer characters than this is written on a single line. */
 const inlineLengthMax = 90;
 /** Each item of these fields has a line of its own, so that a change in git shows one item. */
-const blockKeys: ReadonlySet<unknown> = new Set(["expose", "routes", "publish", "discovery"]);
+const blockKeys: ReadonlySet<unknown> = new Set(["expose", "routes", "publish", "discovery", "egress"]);
 
 /** @throws EXPORT_INCOMPLETE, PEER_AMBIGUOUS */
 export function exportOf(mesh: Mesh): Exported {
@@ -65,16 +65,12 @@ export function exportOf(mesh: Mesh): Exported {
     targets.has(member.name) ||
     Object.keys(fields).length > 0;
   const listed = entries.filter(isListed);
-  const named = new Set(listed.flatMap((entry) => entry.networks));
-  const networks = mesh.networks.filter(
-    ({ name, ofRuntime }) => name !== defaultNetworkName && (!ofRuntime || named.has(name)),
-  );
   // Applying a key approves its host, so the file must not have the key of a host that has merely taken a trusted name.
   const trusted = new Set(mesh.policies.flatMap(namesTrustedBy));
   const unapproved = members.filter((member) => trusted.has(member.name) && lacksApproval(mesh, member));
   const keyOf = (member: MemberView) => (unapproved.includes(member) ? {} : { key: member.key });
   const file = withoutEmpty({
-    networks: Object.fromEntries(networks.map(({ name, subnet, ipv6 }) => [name, withoutEmpty({ subnet, ipv6 })])),
+    networks: networksOf(mesh, new Set(listed.flatMap((entry) => entry.networks))),
     hosts: Object.fromEntries(listed.map(({ member, fields }) => [member.name, { ...keyOf(member), ...fields }])),
     policies: mesh.policies
       .filter((policy) => !isBlankNamespace(policy))
@@ -87,6 +83,27 @@ export function exportOf(mesh: Mesh): Exported {
   const text = [heading, ...leftOut.map((line) => commentOf(`Left out: ${line}`)), yamlOf(file)].join("\n");
   assertValid(text, mesh);
   return { file, text, leftOut };
+}
+
+/**
+ * Returns the networks that a user has created, that are `named`, or that have an allowlist. A list whose network was
+ * removed is included, because `--prune` would otherwise delete it.
+ * @throws EXPORT_INCOMPLETE
+ */
+function networksOf(mesh: Mesh, named: ReadonlySet<string>): object {
+  const problem = mesh.allowlists.find((list) => list.problem !== null)?.problem;
+  if (problem) throw cliError("EXPORT_INCOMPLETE", `cannot export the mesh: ${problem}`);
+  const lists = new Map(mesh.allowlists.map(({ network, entries }) => [network, entries]));
+  const existing = mesh.networks.flatMap(({ name, ofRuntime }) =>
+    name !== defaultNetworkName && (!ofRuntime || named.has(name)) ? name : [],
+  );
+  return sortedFields(
+    Array.from(new Set([...existing, ...lists.keys()]), (name) => {
+      const { subnet, ipv6 } = mesh.networks.find((network) => network.name === name) ?? {};
+      // An empty list is kept, because it allows nothing.
+      return [name, { ...withoutEmpty({ subnet, ipv6 }), ...(lists.has(name) && { egress: lists.get(name) }) }];
+    }),
+  );
 }
 
 /**
@@ -294,7 +311,8 @@ function yamlOf(file: object): string {
     Collection: (_key, node, path) => {
       const parent = path.at(-1);
       const isList = isPair(parent) && isScalar(parent.key) && blockKeys.has(parent.key.value);
-      const isSection = path.length <= 3 || isList || (isMap(node) && path.length === 5 && node.has("key"));
+      const isEntry = isMap(node) && path.length === 5 && (node.has("key") || node.has("egress"));
+      const isSection = path.length <= 3 || isList || isEntry;
       node.flow = !isSection && JSON.stringify(node).length < inlineLengthMax;
     },
   });

@@ -5,6 +5,7 @@ import { describe, expect, test } from "vitest";
 import { parse } from "yaml";
 import type { MemberView } from "../../api/members.ts";
 import type { HostSettings } from "../../api/mesh-file.ts";
+import { changeLines } from "../plan/plan-text.ts";
 import { checkFile } from "./check.ts";
 import { exportOf } from "./export.ts";
 import { jsonSchemaText } from "./generate-schema.ts";
@@ -47,6 +48,7 @@ const mesh: Mesh = {
     network("shared", "10.36.1.0/24"),
     network("shop_back", "10.36.2.0/24", true),
   ],
+  allowlists: [],
   policies: [],
   grants: [],
   confinements: [],
@@ -276,4 +278,61 @@ test("a host's answer puts no grant into an export", () => {
   const { text, leftOut } = exportOf({ ...mesh, others });
   expect(leftOut).toHaveLength(7);
   expect(plan(text, { others })).toMatchObject({ steps: [], unaccepted: [] });
+});
+
+describe("a network's allowlist", () => {
+  const listOf = (network: string, entries: string[], problem: string | null = null) => ({
+    network,
+    entries,
+    problem,
+    by: home,
+  });
+  const withList = { allowlists: [listOf("shared", ["a.example", "b.example:443"])] };
+  const file = (egress: string) => `networks:\n  shared:\n    egress: ${egress}`;
+
+  test("is written before its network is created, even if it is empty", () => {
+    expect(plan("networks: { ci: { egress: [] } }").lines).toEqual([
+      "add allowlist of the network ci []",
+      "add network ci",
+    ]);
+  });
+
+  test("is compared entry by entry, whatever their order and spelling", () => {
+    expect(plan(file("[B.example.:443, a.example, a.example]"), withList).steps).toEqual([]);
+    expect(plan(file("[a.example]"), withList).steps).toMatchObject([{ phase: "close" }]);
+    const { steps } = plan(file("[a.example, c.example]"), withList);
+    expect(steps).toMatchObject([{ phase: "open" }]);
+    expect(steps.flatMap(changeLines)).toEqual([
+      "~ allowlist of the network shared",
+      '    egress: "b.example:443" -> (absent)',
+      "    egress: (absent) -> c.example",
+    ]);
+  });
+
+  test("is written again after concurrent edits, and is not exported until then", () => {
+    const disputed = { allowlists: [listOf("shared", ["a.example"], "admins differ")] };
+    expect(plan(file("[a.example]"), disputed).lines).toEqual(["change allowlist of the network shared"]);
+    expect(() => exportOf({ ...mesh, ...disputed, others: new Map([[vps, nothing]]) })).toThrow("admins differ");
+  });
+
+  test("is deleted only by --prune, and not while the removal of its network waits", () => {
+    const removal = "remove allowlist of the network shared";
+    expect(plan("networks: { shared: {} }", withList).lines).toEqual([]);
+    expect(plan("networks: { shared: {} }", withList, true).lines).toEqual([removal]);
+    expect(plan("{}", withList, true).lines).toEqual(["remove network shared", removal]);
+    const networks = mesh.networks.map((known) => ({ ...known, users: ["vps"] }));
+    expect(plan("{}", { ...withList, networks }, true).lines).toEqual([]);
+  });
+
+  test("is refused with its line if it is invalid, or is for the network weave", () => {
+    expect(() => plan(file("\n    - a.example\n    - 10.0.0.1/8"))).toThrow("f:5: networks.shared.egress[1]: must be");
+    expect(() => plan(file(""))).toThrow("f:3: networks.shared.egress: must be a list");
+    expect(() => plan("networks: { weave: { egress: [] } }")).toThrow("f:1: networks.weave");
+  });
+
+  test("survives an export and --prune, also if it is empty or its network is a runtime's or gone", () => {
+    const allowlists = [listOf("shared", []), listOf("shop_back", ["*.example", "[::1]:22"]), listOf("gone", [])];
+    const { text } = exportOf({ ...mesh, allowlists, others: new Map([[vps, nothing]]) });
+    expect(plan(text, { allowlists }, true).lines).toEqual(["add network gone"]);
+  });
 });

@@ -7,6 +7,7 @@ import { unacceptedGrant } from "../../api/network-limit.ts";
 import { pushAll } from "../../base/lists.ts";
 import { cliError } from "../error.ts";
 import { call } from "../plan/call.ts";
+import { allowlistSteps } from "./allowlist-steps.ts";
 import { discoverySteps } from "./discovery-steps.ts";
 import { grantSteps } from "./grant-steps.ts";
 import { type HostPlanning, hostSteps } from "./host-steps.ts";
@@ -122,7 +123,7 @@ function missingGrants(planning: Planning): readonly Wait[] {
 
 function adminsPart(planning: Planning) {
   const { file, mesh } = planning;
-  const items: (Step | Wait)[] = [...networkSteps(planning), ...policySteps(planning)];
+  const items: (Step | Wait)[] = [...networkSteps(planning), ...allowlistSteps(planning), ...policySteps(planning)];
   const withheldByName = new Map<string, readonly Step[]>();
   for (const [name, host] of Object.entries(file.hosts)) {
     const identity = identityOf(file, mesh, name);

@@ -6,6 +6,7 @@ import { parseCidr, parseIpv4 } from "../../base/address.ts";
 import { parseIp } from "../../base/ip.ts";
 import { listOf, textThat } from "../../base/json/schema.ts";
 import { isFields } from "../../base/json/values.ts";
+import { entriesMax, parseEntry } from "../../features/containers/allowlist.ts";
 import { nameOf } from "../../features/containers/dns-name.ts";
 import { approvalsMax } from "../../features/discovery/served-networks.ts";
 import { isOrigin, originsMax } from "../../features/host-access/ingress-rules.ts";
@@ -58,6 +59,11 @@ function addresses(isValid: (text: string) => boolean, wanted: string) {
   );
 }
 
+const allowlistEntry = textThat(
+  (text) => parseEntry(text) !== undefined,
+  'a name or a network without host bits, with an optional port, such as api.example.com, "*.example.org:443" or 192.168.5.0/24',
+);
+
 const Network = fields({
   subnet: v.optional(
     about(
@@ -66,6 +72,12 @@ const Network = fields({
     ),
   ),
   ipv6: flag("Its containers get IPv6 addresses too. This cannot be turned off again."),
+  egress: v.optional(
+    about(
+      list(allowlistEntry, entriesMax),
+      "The only destinations outside the network that its containers may reach, on all hosts. An empty list allows none.",
+    ),
+  ),
 });
 
 const Exposure = fields({

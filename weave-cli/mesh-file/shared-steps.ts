@@ -25,10 +25,16 @@ export function unwantedNetworks(file: ReadFile, mesh: Mesh): SettingsView["netw
   return mesh.networks.filter(({ name, ofRuntime }) => !ofRuntime && !wanted.has(name));
 }
 
+/** Returns the names of the hosts that use a network or are confined to it, and so keep it from being removed. */
+export function holdersOf({ name, users }: SettingsView["networks"][number], mesh: Mesh): readonly string[] {
+  const confined = activeMembers(mesh).filter(({ networks }) => networks?.some((granted) => granted.name === name));
+  return [...new Set([...users, ...confined.map((member) => member.name)])];
+}
+
 export function networkSteps({ file, mesh, prune }: Planning): readonly (Step | Wait)[] {
-  const removed = (prune ? unwantedNetworks(file, mesh) : []).map(({ name, users }): Step | Wait => {
-    const confined = activeMembers(mesh).filter(({ networks }) => networks?.some((granted) => granted.name === name));
-    const holders = [...new Set([...users, ...confined.map((member) => member.name)])];
+  const removed = (prune ? unwantedNetworks(file, mesh) : []).map((network): Step | Wait => {
+    const { name } = network;
+    const holders = holdersOf(network, mesh);
     const request = call("DELETE /v1/networks/{name}", { name });
     if (holders.length === 0)
       return {

@@ -1,7 +1,11 @@
 /** The first part of a plan: the objects that change, with the old and new value of each changed field. Pure. */
 import { isDeepStrictEqual } from "node:util";
+import type { MeshListChangeView } from "../../api/mesh-allowlists.ts";
 import type { PolicyChangeView } from "../../api/plan.ts";
 import { isFields } from "../../base/json/values.ts";
+import { abridged } from "../../base/lists.ts";
+
+const entriesShown = 10;
 
 export interface Change {
   readonly action: "add" | "change" | "remove";
@@ -29,6 +33,26 @@ export function policyChange({ id, before, after }: PolicyChangeView): Change {
   const fields = fieldChanges(before, after, id.startsWith("namespace/") ? "metadata.labels" : "spec");
   if (before === null) return { action: "add", setting, fields };
   return { action: after === null ? "remove" : "change", setting, fields };
+}
+
+/** Describes the change of a network's mesh-wide allowlist, with a field for each added or removed entry. */
+export function allowlistChange({
+  network,
+  before,
+  after,
+}: Pick<MeshListChangeView, "network" | "before" | "after">): Change {
+  const setting = `allowlist of the network ${network}`;
+  const fields = [
+    ...(before ?? []).flatMap((entry) =>
+      after?.includes(entry) ? [] : { path: "egress", before: entry, after: null },
+    ),
+    ...(after ?? []).flatMap((entry) =>
+      before?.includes(entry) ? [] : { path: "egress", before: null, after: entry },
+    ),
+  ];
+  if (after === null) return { action: "remove", setting, fields };
+  if (before !== null) return { action: "change", setting, fields };
+  return { action: "add", setting: `${setting} [${abridged(after, entriesShown)}]`, fields };
 }
 
 /** Lists the innermost fields in which two JSON values differ. `path` is the place of the values themselves. */

@@ -38,25 +38,27 @@ export function egressLab() {
   let servers: LabProgram | undefined;
   let links = 0;
 
-  async function connect(): Promise<void> {
+  /** Plugs a host into the LAN. h1 is plugged in from the start. */
+  async function connect(host = "h1"): Promise<void> {
     const port = `port${++links}`;
+    const number = host.slice(1);
     await ipBatch(
       [
         `link add site type veth peer name ${port} netns ${internet.name}`,
-        "link set dev site address 02:00:00:00:05:01 up",
-        "address add 192.168.5.1/24 dev site",
-        `address add ${hostAddresses[0]}/32 dev site`,
-        `address add ${hostAddresses[1]}/64 dev site nodad`,
+        `link set dev site address 02:00:00:00:05:0${number} up`,
+        `address add 192.168.5.${number}/24 dev site`,
+        `address add 192.0.2.${number}/32 dev site`,
+        `address add 2001:db8:5::${number}/64 dev site nodad`,
         "route replace default via 192.168.5.254",
         "route replace default via 2001:db8:5::fe",
       ],
-      netnsOf(lab, "h1"),
+      netnsOf(lab, host),
     );
     await ipBatch([`link set dev ${port} master switch up`], internet.path);
-    await lab.useNameServer("h1", nameServer);
+    await lab.useNameServer(host, nameServer);
     // The host's errors about incomplete datagrams come after a second, and no rate limit hides a leak.
     const timers = "net.ipv4.ipfrag_time=1 net.netfilter.nf_conntrack_frag6_timeout=1";
-    await lab.sh("h1", `sysctl -qw ${timers} net.ipv4.icmp_ratemask=0 net.ipv6.icmp.ratelimit=0`);
+    await lab.sh(host, `sysctl -qw ${timers} net.ipv4.icmp_ratemask=0 net.ipv6.icmp.ratelimit=0`);
   }
 
   beforeAll(async () => {
@@ -86,9 +88,12 @@ export function egressLab() {
   });
 
   const linesOf = async (name: string) => (await readFile(join(lab.folder, name), "utf8")).split("\n").filter(Boolean);
+  const resolverAtStartOn = (host: string, name: string) =>
+    lab.sh(host, `cat ${lab.folder}/start-$(docker inspect -f {{.Id}} ${name})`);
 
   return {
     ...lab,
+    connect,
     /** The names that the name server was asked for. */
     queries: () => linesOf("queries"),
     /** The packets that reached a forbidden address or had the word SECRET, since the last call. In hex. */
@@ -98,26 +103,27 @@ export function egressLab() {
       return lines;
     },
     /** `shut` or `open`: the resolver of Docker's container at its last start. */
-    resolverAtStart: (name: string) => lab.sh("h1", `cat ${lab.folder}/start-$(docker inspect -f {{.Id}} ${name})`),
+    resolverAtStart: (name: string) => resolverAtStartOn("h1", name),
+    resolverAtStartOn,
 
     /** The host's name server is on its loopback interface, as on Ubuntu. Every release of Docker then asks it from the host's namespace. */
-    async startDockerWithStub(release: DockerRelease): Promise<void> {
+    async startDockerWithStub(release: DockerRelease, host = "h1"): Promise<void> {
       const flags = `-k --log-facility=- --pid-file= --no-resolv --no-hosts -c0 -z -a 127.0.0.1 -S ${nameServer}`;
-      await lab.start("h1", "sh", "-c", `exec dnsmasq ${flags} 2>&1`).printed("started");
-      await lab.startDocker("h1", {
+      await lab.start(host, "sh", "-c", `exec dnsmasq ${flags} 2>&1`).printed("started");
+      await lab.startDocker(host, {
         release,
         nameServer: "127.0.0.1",
         flags: [`--add-runtime=noting=${lab.folder}/runtime`, "--default-runtime=noting"],
       });
     },
 
-    /** Cuts the power of h1, and starts its router again. */
-    async reboot(): Promise<void> {
-      await labKill(lab.name, "h1", "host");
+    /** Cuts the power of a host, and starts its router again. It ends the containers of all hosts. */
+    async reboot(host = "h1"): Promise<void> {
+      await labKill(lab.name, host, "host");
       await endContainers(join(lab.folder));
-      await rm(join(lab.folder, "h1", "run"), { recursive: true, force: true });
-      await labStart(lab.name, "h1");
-      await connect();
+      await rm(join(lab.folder, host, "run"), { recursive: true, force: true });
+      await labStart(lab.name, host);
+      await connect(host);
     },
   };
 }

@@ -1,0 +1,39 @@
+/** The mesh-wide allowlists of separate networks in the API. Only an admin can change them. */
+import * as v from "valibot";
+import { about, type Json, requestListOf, withChanged, word } from "./schema.ts";
+
+const network = about(word, "The name of a separate network.");
+const entries = about(requestListOf(word), "Entries as in the label `weave.egress`, such as `*.example.org:443`.");
+
+export type MeshListChangeView = Json<typeof MeshListChangeView>;
+const MeshListChangeView = withChanged(
+  v.object({
+    network: v.string(),
+    before: about(v.nullable(v.array(v.string())), "The entries that were allowed. Null: there was no list."),
+    after: about(v.nullable(v.array(v.string())), "The entries that are allowed now. Null: there is no list."),
+    warnings: about(v.array(v.string()), "Why the edit does less than it seems to."),
+  }),
+);
+
+const errors = ["NOT_AN_ADMIN", "NETWORK_INVALID", "NETWORK_REFUSED"] as const;
+
+export const meshAllowlistRoutes = {
+  "PUT /v1/allowlists/mesh/{network}": {
+    summary: "Create or replace a network's mesh-wide allowlist. The network need not exist yet",
+    request: v.object({ network, entries }),
+    answer: MeshListChangeView,
+    errors,
+  },
+  "PATCH /v1/allowlists/mesh/{network}": {
+    summary: "Add and remove entries of a network's mesh-wide allowlist. Adding creates the list",
+    request: v.object({ network, add: v.optional(entries, []), remove: v.optional(entries, []) }),
+    answer: MeshListChangeView,
+    errors: [...errors, "NETWORK_UNKNOWN", "ALLOWLIST_UNKNOWN", "HOSTS_OUTDATED"],
+  },
+  "DELETE /v1/allowlists/mesh/{network}": {
+    summary: "Delete a network's mesh-wide allowlist, so that it no longer restricts the network's containers",
+    request: v.object({ network }),
+    answer: MeshListChangeView,
+    errors: [...errors, "ALLOWLIST_UNKNOWN"],
+  },
+} as const;
