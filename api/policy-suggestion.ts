@@ -56,7 +56,7 @@ export const PolicySuggestionView = v.object({
     "The policies are for the pods of this cluster, and kubectl applies them. Empty: the cluster has no name. Null: they are for containers.",
   ),
   services: v.array(SuggestedServiceView),
-  unlabelled: about(texts, "The running containers that get no policy, because they have no label to select them by."),
+  unlabelled: about(texts, "The running containers that get no policy, because no label names their service."),
   otherClusters: about(texts, "The clusters whose pods get no policy, because one file is for one policy domain."),
   otherPolicies: about(texts, "The policies in force that also select these containers, and are not replaced."),
 });

@@ -16,7 +16,7 @@ const container = (labels: Labels): FlowEndView => ({
 
 test.each<[Labels, readonly string[]]>([
   [{ tier: "gold" }, []],
-  [{ tier: "gold", zone: "a" }, ["zone"]],
+  [{ tier: "gold", role: "a" }, ["role"]],
 ])("a selector does not exclude a key whose value its own container hides, beside %o", (labels, absent) => {
   const sharing = container({ tier: hiddenValue });
   const selector = workloadsOf(new Set([sharing, container(labels)]), new Map()).get(sharing)?.selector;

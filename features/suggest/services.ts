@@ -5,10 +5,10 @@
 import type { FlowEndView } from "../../api/mesh-map.ts";
 import type { LabelSelector, Labels } from "../../api/policy-types.ts";
 import { hashOf } from "../../base/bytes.ts";
-import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
+import { isLabelValue, isNamespace } from "../../base/labels.ts";
 import { compare } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
-import { composeProject, composeService, weavePrefix } from "../../host/runtimes/container-labels.ts";
+import { composeProject, composeService } from "../../host/runtimes/container-labels.ts";
 import { hostLabel } from "../policy/objects/owner-labels.ts";
 
 /** The containers of one policy domain and namespace that have the same identifying labels. */
@@ -34,29 +34,36 @@ interface Group extends Pick<Workload, "cluster" | "namespace"> {
 }
 
 /** The labels that conventionally name a service, the most specific first. */
-const namingKeys = [composeService, "app.kubernetes.io/name", "app", "k8s-app", "name", "service"];
+const namingKeys = [
+  composeService,
+  "com.docker.swarm.service.name",
+  "app.kubernetes.io/name",
+  "app",
+  "k8s-app",
+  "name",
+  "service",
+];
+
+/** The labels that conventionally tell the parts of one application apart, such as its server and its database. */
+const partKeys = ["app.kubernetes.io/instance", "app.kubernetes.io/component", "component", "service", "role", "tier"];
 
 /**
- * Labels that change with each release, replica or run, such as `pod-template-hash`, `helm.sh/chart` and `job-name`.
- */
-const volatileKey =
-  /(^|[./_-])(version|revision|hash|uid|chart|commit|sha|build|created|generation|index|pod-name|job-name)$|^com\.docker\.swarm\.(task|node|service\.id)/i;
-
-/**
- * Returns the labels that identify a container's service. For a Compose container these are only its service and
- * project, because the other labels of Compose and podman-compose are bookkeeping.
+ * Returns the labels that identify a container's service: its naming label and those of `partKeys`, or for Compose its
+ * service and project. No other label counts, because any of them may change with each run, like the number of a CI
+ * job. A selector with such a label would leave the next run unrestricted.
  */
 export function identityOf({ labels = {} }: Pick<FlowEndView, "labels">): Labels {
-  const isOfCompose = Object.hasOwn(labels, composeService);
-  const identifies = (key: string) =>
-    isOfCompose
-      ? key === composeService || key === composeProject
-      : !key.startsWith(weavePrefix) && !volatileKey.test(key);
-  // Skip invalid labels. They come from another host, and a single one would make the whole suggested file invalid.
-  const entries = Object.entries(labels).filter(
-    ([key, value]) => identifies(key) && isLabelKey(key) && isLabelValue(value),
+  // Skip invalid values. They come from another host, and a single one would make the whole suggested file invalid.
+  const isUsable = (key: string) => Object.hasOwn(labels, key) && isLabelValue(labels[key] as string);
+  const keys = Object.hasOwn(labels, composeService)
+    ? [composeService, composeProject]
+    : [namingKeys.find(isUsable) ?? [], partKeys].flat();
+  return Object.fromEntries(
+    keys
+      .filter(isUsable)
+      .toSorted()
+      .map((key) => [key, labels[key] as string]),
   );
-  return Object.fromEntries(entries.toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
 
 /**

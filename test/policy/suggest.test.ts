@@ -83,7 +83,7 @@ describe("a suggestion", () => {
   // The values include words that YAML takes for a boolean or a number, and two that give the same policy name.
   const value = fc.constantFrom("a", "A", "no", "1e3", "");
   const labels = fc.oneof(
-    fc.dictionary(fc.constantFrom("app", "tier", "constructor"), value, { minKeys: 1 }),
+    fc.dictionary(fc.constantFrom("app", "tier", "role"), value, { minKeys: 1 }),
     fc.record({ [composeService]: value, "com.docker.compose.project": fc.constantFrom("p", "q") }),
   );
   const identities = fc.uniqueArray(fc.tuple(fc.constantFrom("shop", "on"), labels), {
@@ -100,13 +100,13 @@ describe("a suggestion", () => {
   const outcomes = fc.constantFrom({}, {}, {}, { answered: false }, { verdict: "denied" as const });
   const drawnFlows = fc.array(fc.tuple(fc.nat(), fc.nat(), fc.constantFrom(...services), outcomes), { maxLength: 30 });
 
-  test("permits the answered flows and no others, also when all containers have new addresses and versions", () => {
+  test("permits the answered flows and no others, also when all containers have new addresses and other labels", () => {
     const property = fc.property(identities, drawnFlows, (all, drawn) => {
       const generation = (first: number) =>
         all.map(([namespace, own], at) => {
           // Only Compose's labels identify its containers, so they may have any further one.
           const further = composeService in own ? { app: "a" } : {};
-          return container(`c${at}`, first + at, { ...own, ...further, version: `v${first}` }, { namespace });
+          return container(`c${at}`, first + at, { ...own, ...further, constructor: `v${first}` }, { namespace });
         });
       const [old, current] = [generation(1), generation(101)];
       const ends = [...old, ...others];
@@ -158,6 +158,23 @@ describe("a suggestion", () => {
     fc.assert(property);
   });
 
+  test("from several runs of a job is one policy, which also restricts the next run", () => {
+    const run = (number: number) => container(`run${number}`, number, { app: "job", "ci.example.com/job": `${number}` });
+    const [first, second, other] = [1, 2, 3].map((at) => outside("internet", `192.0.2.${at}`));
+    const suggested = suggest([flow(run(1), first!, "tcp/443"), flow(run(2), second!, "tcp/443")]);
+    const next = [first!, second!, other!].map((to) => flow(run(3), to, "tcp/443"));
+    expect(suggested.view.services.map(({ name }) => name)).toEqual(["job"]);
+    expect(refusedBy(inForce(suggested), next).map(({ to }) => to.address)).toEqual(["192.0.2.3"]);
+  });
+
+  test("asks for a naming label, instead of selecting a container by a label that its next run may lack", () => {
+    const job = container("run1", 3, { "ci.example.com/job": "1" });
+    expect(suggest([flow(job, others[2]!, "tcp/443")], [running(job)]).view).toMatchObject({
+      services: [],
+      unlabelled: ["run1"],
+    });
+  });
+
   test("is the same for the same flows in any order", () => {
     const flows = [flow(web, db, "tcp/1"), flow(db, web, "udp/2"), ...others.map((end) => flow(web, end, "tcp/3"))];
     expect(suggest(flows.toReversed()).text).toBe(suggest(flows).text);
@@ -189,7 +206,7 @@ describe("a suggestion", () => {
       podSelector: { matchLabels: { app: "db" } },
       policyTypes: ["Ingress", "Egress"],
     });
-    expect(text).toContain("because they have no label: plain.");
+    expect(text).toContain("because they have no naming label: plain.");
     expect(text).toMatch(/--label app=NAME.*cannot select weave\.service/s);
     expect(text).toContain("# Not allowed: udp/514 from web, because the server never accepted or answered it.");
   });

@@ -15,14 +15,14 @@ import { planEdit } from "./policy-plan.ts";
 const itemsShown = 10;
 
 const labelRemedy =
-  "Give each one a label, such as --label app=NAME, and run this command again. Policies cannot select weave.service or weave.name.";
+  "Give each one a label that names its service, such as --label app=NAME, and run this command again. Policies cannot select weave.service or weave.name.";
 
 /**
  * Why a flow gets no rule. The reasons that break a working connection come first, so that the flows of a port scan
  * cannot push such connections out of the shortened list.
  */
 const reasons: Readonly<Record<OmittedConnectionView["reason"], string>> = {
-  "no-label": "that container has no label to select it by",
+  "no-label": "that container has no label that names its service",
   "no-identity": "policies cannot tell which container has that address",
   "too-many": "this policy has no room for more peers and ports",
   "existing-policy": "a rule for it could allow something that an existing policy denies",
@@ -56,7 +56,7 @@ function warningsOf({ hosts, services, unlabelled }: PolicySuggestionView): read
       : [`some flows of ${abridged(breaking, itemsShown)} are not allowed. The file's comments say why`]),
     ...(unlabelled.length === 0
       ? []
-      : [`no policy for containers without labels: ${abridged(unlabelled, itemsShown)}. ${labelRemedy}`]),
+      : [`no policy for containers without a naming label: ${abridged(unlabelled, itemsShown)}. ${labelRemedy}`]),
   ];
 }
 
@@ -85,7 +85,7 @@ function headComments(view: PolicySuggestionView): readonly string[] {
   const clusterName = (name: string) => (name === "" ? "the cluster" : `the cluster ${name}`);
   return [
     services.length === 0
-      ? "No container with labels is running or was recorded, so there is no policy to suggest."
+      ? "No container with a naming label, such as app=NAME, is running or was recorded, so there is no policy to suggest."
       : `Policies for ${plural(services.length, "service")}. They allow the recorded connections, and deny all others.`,
     ...watchedLines(hosts).map((line) => `${line}.`),
     ...gapLines(hosts).map((line) => `INCOMPLETE: ${line}`),
@@ -97,7 +97,7 @@ function headComments(view: PolicySuggestionView): readonly string[] {
         ]),
     ...about(
       unlabelled,
-      `No policy selects these containers, because they have no label: ${listed(unlabelled)}.`,
+      `No policy selects these containers, because they have no naming label: ${listed(unlabelled)}.`,
       labelRemedy,
     ),
     ...otherClusters.map(
