@@ -16,6 +16,13 @@ export function allowlistName({ scope, name }: AllowlistOwner): string {
   return { container: name, host: `network ${name}`, mesh: `network ${name} (mesh)` }[scope];
 }
 
+/** An entry that a list lacks for some connection. */
+export type MissingEntry = Json<typeof MissingEntry>;
+export const MissingEntry = v.object({
+  ...AllowlistOwner.entries,
+  entry: about(v.string(), "The entry with which this list would have allowed the connection."),
+});
+
 export type AllowlistView = Json<typeof AllowlistView>;
 export const AllowlistView = v.object({
   ...AllowlistOwner.entries,

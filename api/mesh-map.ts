@@ -4,6 +4,7 @@
  */
 import * as v from "valibot";
 import { wholeNumber } from "../base/json/schema.ts";
+import { MissingEntry } from "./allowlists.ts";
 import { anyReason } from "./decision.ts";
 import { about, integer, ip, type Json, labels, requestListOf } from "./schema.ts";
 
@@ -142,11 +143,11 @@ export type FlowEndView = Json<typeof FlowEndView>;
 export const FlowEndView = v.object({
   type: about(
     v.picklist(["container", "host", "route", "name", "internet"]),
-    "container: also a pod; route: an address in a routed network or behind a LAN port, or another private address without a name; name: an outside address that the client got for a DNS name, or a name that it was refused; internet: a public address without a name, or all visitors of a published port.",
+    "container: also a pod; route: an address in a routed network or behind a LAN port, or another private address without a name; name: an outside address that the client got for a DNS name, or the name in a query; internet: a public address without a name, or all visitors of a published port.",
   ),
   address: about(
     v.nullable(v.string()),
-    "The address of this end of the flow; the latest one, if it had several. Null for the visitors of a published port, and for a refused name.",
+    "The address of this end of the flow; the latest one, if it had several. Null for the visitors of a published port, and for the name in a query.",
   ),
   name: about(v.nullable(v.string()), "The name of the container or host when the flow began, or the DNS name."),
   host: about(v.nullable(v.string()), "The id of the host, or of the container's host."),
@@ -178,13 +179,28 @@ export const FlowEndView = v.object({
   ),
 });
 
+export type MissingEntryView = Json<typeof MissingEntryView>;
+export const MissingEntryView = v.object({
+  ...MissingEntry.entries,
+  state: about(
+    v.picklist(["missing", "added", "gone"]),
+    "missing: the list still lacks the entry; added: it has the entry now; gone: the list no longer exists.",
+  ),
+  command: v.optional(
+    about(
+      v.string(),
+      "While the entry is missing, the command that adds it. Run it on the client's host, or for a list of the mesh on an admin.",
+    ),
+  ),
+});
+
 export type FlowView = Json<typeof FlowView>;
 export const FlowView = v.object({
   from: about(FlowEndView, "The end that started the flow, as far as the router knows."),
   to: FlowEndView,
   protocol: about(
     v.string(),
-    "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that the label `weave.egress` refused.",
+    "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that an allowlist denied, or in the week's record also a name that was resolved.",
   ),
   port: about(v.nullable(integer), "The destination port, at the end `to`."),
   bytesOut: about(integer, "Bytes sent from the end `from` to the end `to`."),
@@ -198,6 +214,8 @@ export const FlowView = v.object({
     "The verdict when the flow began. A flow that got an answer is `allowed`. `unknown`: it got none, and only another host can tell whether it passed.",
   ),
   reason: v.optional(anyReason),
+  missing: v.optional(about(v.array(MissingEntryView), "An item for each allowlist that denied the flow.")),
+  remedy: v.optional(about(v.string(), "For a denied flow without `missing`: what would allow it, if anything.")),
   policies: about(v.array(v.string()), "The policies that allowed or denied it, as in `weave policy ls`."),
   answered: about(
     v.boolean(),
@@ -205,8 +223,13 @@ export const FlowView = v.object({
   ),
 });
 
+export type FlowsRequest = Json<typeof FlowsRequest>;
 export const FlowsRequest = v.object({
-  ends: about(v.optional(texts), "Only flows with one of these texts in the name or address of an end."),
+  ends: about(
+    v.optional(texts),
+    "Only flows with an end that matches one of these texts. An address, or the name of a container, host or service, matches only itself. Any other text matches as a part of a name or address.",
+  ),
+  denied: about(v.optional(v.boolean()), "Only denied flows. Those of the last hour are then listed latest first."),
 });
 
 export type FlowsView = Json<typeof FlowsView>;
@@ -269,7 +292,7 @@ export const FlowRecordsView = v.object({ hosts: about(v.array(FlowRecordView), 
 export type MapFlowView = Json<typeof MapFlowView>;
 const MapFlowEndView = v.object({ ...FlowEndView.entries, workload });
 const MapFlowView = v.object({
-  ...v.omit(FlowView, ["packetsOut", "packetsIn", "firstMs", "answered"]).entries,
+  ...v.omit(FlowView, ["packetsOut", "packetsIn", "firstMs", "answered", "missing", "remedy"]).entries,
   from: about(MapFlowEndView, "The end that started the flow, as far as the router knows."),
   to: MapFlowEndView,
 });

@@ -1142,8 +1142,14 @@ paths:
         - name: ends
           in: query
           required: false
-          description: Only flows with one of these texts in the name or address of an end.
+          description: Only flows with an end that matches one of these texts. An address, or the name of a container, host or
+            service, matches only itself. Any other text matches as a part of a name or address.
           schema: {type: array, items: {type: string}}
+        - name: denied
+          in: query
+          required: false
+          description: Only denied flows. Those of the last hour are then listed latest first.
+          schema: {type: boolean}
       responses:
         "200":
           description: Success
@@ -1158,8 +1164,14 @@ paths:
         - name: ends
           in: query
           required: false
-          description: Only flows with one of these texts in the name or address of an end.
+          description: Only flows with an end that matches one of these texts. An address, or the name of a container, host or
+            service, matches only itself. Any other text matches as a part of a name or address.
           schema: {type: array, items: {type: string}}
+        - name: denied
+          in: query
+          required: false
+          description: Only denied flows. Those of the last hour are then listed latest first.
+          schema: {type: boolean}
         - name: hosts
           in: query
           required: false
@@ -1642,6 +1654,82 @@ paths:
                 required: [network, before, after, warnings, changed]
         default:
           description: Failure, NOT_AN_ADMIN, NETWORK_INVALID, NETWORK_REFUSED, ALLOWLIST_UNKNOWN
+          content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
+  /v1/allowlists/suggestion:
+    get:
+      summary: "Suggest a container's allowlists from this host's record: what it used, or its lists plus what they denied"
+      parameters:
+        - name: container
+          in: query
+          required: true
+          description: The name of a container, which may have been removed.
+          schema: {type: string, minLength: 1, maxLength: 4096}
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  lists:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        list:
+                          anyOf:
+                            - type: object
+                              properties:
+                                scope:
+                                  enum: [container, host, mesh]
+                                  type: string
+                                  description: "`container`: one container's own list. `host`: a network's list on this host. `mesh`: a network's list on
+                                    all hosts, which an admin has signed."
+                                name: {type: string, description: The name of the container or of the network.}
+                              required: [scope, name]
+                            - {type: "null"}
+                          description: The list that is extended. Null if the container has none.
+                        entries:
+                          type: array
+                          items: {type: string}
+                          description: The present entries, followed by the added ones.
+                        added:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              entry: {type: string}
+                              reason:
+                                enum: [connected, resolved, denied]
+                                type: string
+                                description: "connected: the container has connected to it; resolved: it has only resolved the name; denied: the list
+                                  has denied it."
+                            required: [entry, reason]
+                      required: [list, entries, added]
+                    description: An item for each list that applies, the container's own first. At least one.
+                  omitted:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        peer: {type: string, description: The destination's name or address.}
+                        protocol: {type: string, description: "The protocol, as in `FlowView`."}
+                        port: {anyOf: [{type: integer}, {type: "null"}]}
+                        reason:
+                          enum: [unanswered, dns-server, no-entry]
+                          type: string
+                          description: "unanswered: the server never replied; dns-server: the entry would allow queries for any name; no-entry: no
+                            entry can name the destination."
+                      required: [peer, protocol, port, reason]
+                    description: Recorded flows that get no entry.
+                  incomplete:
+                    type: array
+                    items: {type: string}
+                    description: Why the lists may not work as they are, a sentence for each reason.
+                required: [lists, omitted, incomplete]
+        default:
+          description: Failure, CONTAINER_UNKNOWN, FLOWS_NOT_COUNTED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/services:
     get:
@@ -5646,12 +5734,12 @@ paths:
                               type: string
                               description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
                                 address without a name; name: an outside address that the client got for a DNS name, or
-                                a name that it was refused; internet: a public address without a name, or all visitors
-                                of a published port."
+                                the name in a query; internet: a public address without a name, or all visitors of a
+                                published port."
                             address:
                               anyOf: [{type: string}, {type: "null"}]
                               description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
-                                published port, and for a refused name.
+                                published port, and for the name in a query.
                             name:
                               anyOf: [{type: string}, {type: "null"}]
                               description: The name of the container or host when the flow began, or the DNS name.
@@ -5665,12 +5753,12 @@ paths:
                               type: string
                               description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
                                 address without a name; name: an outside address that the client got for a DNS name, or
-                                a name that it was refused; internet: a public address without a name, or all visitors
-                                of a published port."
+                                the name in a query; internet: a public address without a name, or all visitors of a
+                                published port."
                             address:
                               anyOf: [{type: string}, {type: "null"}]
                               description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
-                                published port, and for a refused name.
+                                published port, and for the name in a query.
                             name:
                               anyOf: [{type: string}, {type: "null"}]
                               description: The name of the container or host when the flow began, or the DNS name.
@@ -5731,12 +5819,12 @@ paths:
                               type: string
                               description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
                                 address without a name; name: an outside address that the client got for a DNS name, or
-                                a name that it was refused; internet: a public address without a name, or all visitors
-                                of a published port."
+                                the name in a query; internet: a public address without a name, or all visitors of a
+                                published port."
                             address:
                               anyOf: [{type: string}, {type: "null"}]
                               description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
-                                published port, and for a refused name.
+                                published port, and for the name in a query.
                             name:
                               anyOf: [{type: string}, {type: "null"}]
                               description: The name of the container or host when the flow began, or the DNS name.
@@ -5750,12 +5838,12 @@ paths:
                               type: string
                               description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
                                 address without a name; name: an outside address that the client got for a DNS name, or
-                                a name that it was refused; internet: a public address without a name, or all visitors
-                                of a published port."
+                                the name in a query; internet: a public address without a name, or all visitors of a
+                                published port."
                             address:
                               anyOf: [{type: string}, {type: "null"}]
                               description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
-                                published port, and for a refused name.
+                                published port, and for the name in a query.
                             name:
                               anyOf: [{type: string}, {type: "null"}]
                               description: The name of the container or host when the flow began, or the DNS name.
@@ -5816,12 +5904,12 @@ paths:
                               type: string
                               description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
                                 address without a name; name: an outside address that the client got for a DNS name, or
-                                a name that it was refused; internet: a public address without a name, or all visitors
-                                of a published port."
+                                the name in a query; internet: a public address without a name, or all visitors of a
+                                published port."
                             address:
                               anyOf: [{type: string}, {type: "null"}]
                               description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
-                                published port, and for a refused name.
+                                published port, and for the name in a query.
                             name:
                               anyOf: [{type: string}, {type: "null"}]
                               description: The name of the container or host when the flow began, or the DNS name.
@@ -5835,12 +5923,12 @@ paths:
                               type: string
                               description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
                                 address without a name; name: an outside address that the client got for a DNS name, or
-                                a name that it was refused; internet: a public address without a name, or all visitors
-                                of a published port."
+                                the name in a query; internet: a public address without a name, or all visitors of a
+                                published port."
                             address:
                               anyOf: [{type: string}, {type: "null"}]
                               description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
-                                published port, and for a refused name.
+                                published port, and for the name in a query.
                             name:
                               anyOf: [{type: string}, {type: "null"}]
                               description: The name of the container or host when the flow began, or the DNS name.
@@ -5901,12 +5989,12 @@ paths:
                               type: string
                               description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
                                 address without a name; name: an outside address that the client got for a DNS name, or
-                                a name that it was refused; internet: a public address without a name, or all visitors
-                                of a published port."
+                                the name in a query; internet: a public address without a name, or all visitors of a
+                                published port."
                             address:
                               anyOf: [{type: string}, {type: "null"}]
                               description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
-                                published port, and for a refused name.
+                                published port, and for the name in a query.
                             name:
                               anyOf: [{type: string}, {type: "null"}]
                               description: The name of the container or host when the flow began, or the DNS name.
@@ -5920,12 +6008,12 @@ paths:
                               type: string
                               description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
                                 address without a name; name: an outside address that the client got for a DNS name, or
-                                a name that it was refused; internet: a public address without a name, or all visitors
-                                of a published port."
+                                the name in a query; internet: a public address without a name, or all visitors of a
+                                published port."
                             address:
                               anyOf: [{type: string}, {type: "null"}]
                               description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
-                                published port, and for a refused name.
+                                published port, and for the name in a query.
                             name:
                               anyOf: [{type: string}, {type: "null"}]
                               description: The name of the container or host when the flow began, or the DNS name.
@@ -6127,7 +6215,7 @@ paths:
                   unlabelled:
                     type: array
                     items: {type: string}
-                    description: The running containers that get no policy, because they have no label to select them by.
+                    description: The running containers that get no policy, because no label names their service.
                   otherClusters:
                     type: array
                     items: {type: string}
@@ -6810,12 +6898,12 @@ components:
           enum: [container, host, route, name, internet]
           type: string
           description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
-            address without a name; name: an outside address that the client got for a DNS name, or a name that it was
-            refused; internet: a public address without a name, or all visitors of a published port."
+            address without a name; name: an outside address that the client got for a DNS name, or the name in a query;
+            internet: a public address without a name, or all visitors of a published port."
         address:
           anyOf: [{type: string}, {type: "null"}]
           description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
-            published port, and for a refused name.
+            published port, and for the name in a query.
         name:
           anyOf: [{type: string}, {type: "null"}]
           description: The name of the container or host when the flow began, or the DNS name.
@@ -6889,13 +6977,12 @@ components:
                     enum: [container, host, route, name, internet]
                     type: string
                     description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
-                      address without a name; name: an outside address that the client got for a DNS name, or a name
-                      that it was refused; internet: a public address without a name, or all visitors of a published
-                      port."
+                      address without a name; name: an outside address that the client got for a DNS name, or the name
+                      in a query; internet: a public address without a name, or all visitors of a published port."
                   address:
                     anyOf: [{type: string}, {type: "null"}]
                     description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
-                      published port, and for a refused name.
+                      published port, and for the name in a query.
                   name:
                     anyOf: [{type: string}, {type: "null"}]
                     description: The name of the container or host when the flow began, or the DNS name.
@@ -6944,8 +7031,8 @@ components:
               to: {$ref: "#/components/schemas/FlowEndView"}
               protocol:
                 type: string
-                description: "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that the label
-                  `weave.egress` refused."
+                description: "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that an allowlist denied,
+                  or in the week's record also a name that was resolved."
               port:
                 anyOf: [{type: integer}, {type: "null"}]
                 description: The destination port, at the end `to`.
@@ -6999,6 +7086,13 @@ components:
                   but is not known to enforce the rules. `cluster_policies`: it depends on a Kubernetes cluster whose
                   policies or Services this host does not know. `lan_port`: one end may be a device behind a LAN port,
                   which no record lists."
+              missing:
+                type: array
+                items: {$ref: "#/components/schemas/MissingEntryView"}
+                description: An item for each allowlist that denied the flow.
+              remedy:
+                type: string
+                description: "For a denied flow without `missing`: what would allow it, if anything."
               policies:
                 type: array
                 items: {type: string}
@@ -7016,7 +7110,11 @@ components:
         ends:
           type: array
           items: {type: string}
-          description: Only flows with one of these texts in the name or address of an end.
+          description: Only flows with an end that matches one of these texts. An address, or the name of a container, host or
+            service, matches only itself. Any other text matches as a part of a name or address.
+        denied:
+          type: boolean
+          description: Only denied flows. Those of the last hour are then listed latest first.
         hosts: {enum: [self, all], type: string, description: "Whose flow records to list; default: self."}
       required: []
     FlowRecordsView:
@@ -7037,12 +7135,12 @@ components:
               enum: [container, host, route, name, internet]
               type: string
               description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
-                address without a name; name: an outside address that the client got for a DNS name, or a name that it
-                was refused; internet: a public address without a name, or all visitors of a published port."
+                address without a name; name: an outside address that the client got for a DNS name, or the name in a
+                query; internet: a public address without a name, or all visitors of a published port."
             address:
               anyOf: [{type: string}, {type: "null"}]
               description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
-                published port, and for a refused name.
+                published port, and for the name in a query.
             name:
               anyOf: [{type: string}, {type: "null"}]
               description: The name of the container or host when the flow began, or the DNS name.
@@ -7091,8 +7189,8 @@ components:
         to: {$ref: "#/components/schemas/FlowEndView"}
         protocol:
           type: string
-          description: "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that the label
-            `weave.egress` refused."
+          description: "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that an allowlist denied,
+            or in the week's record also a name that was resolved."
         port:
           anyOf: [{type: integer}, {type: "null"}]
           description: The destination port, at the end `to`.
@@ -7149,6 +7247,13 @@ components:
             it, but is not known to enforce the rules. `cluster_policies`: it depends on a Kubernetes cluster whose
             policies or Services this host does not know. `lan_port`: one end may be a device behind a LAN port, which
             no record lists."
+        missing:
+          type: array
+          items: {$ref: "#/components/schemas/MissingEntryView"}
+          description: An item for each allowlist that denied the flow.
+        remedy:
+          type: string
+          description: "For a denied flow without `missing`: what would allow it, if anything."
         policies:
           type: array
           items: {type: string}
@@ -7179,7 +7284,11 @@ components:
         ends:
           type: array
           items: {type: string}
-          description: Only flows with one of these texts in the name or address of an end.
+          description: Only flows with an end that matches one of these texts. An address, or the name of a container, host or
+            service, matches only itself. Any other text matches as a part of a name or address.
+        denied:
+          type: boolean
+          description: Only denied flows. Those of the last hour are then listed latest first.
       required: []
     FlowsView:
       type: object
@@ -7537,13 +7646,12 @@ components:
                     enum: [container, host, route, name, internet]
                     type: string
                     description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
-                      address without a name; name: an outside address that the client got for a DNS name, or a name
-                      that it was refused; internet: a public address without a name, or all visitors of a published
-                      port."
+                      address without a name; name: an outside address that the client got for a DNS name, or the name
+                      in a query; internet: a public address without a name, or all visitors of a published port."
                   address:
                     anyOf: [{type: string}, {type: "null"}]
                     description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
-                      published port, and for a refused name.
+                      published port, and for the name in a query.
                   name:
                     anyOf: [{type: string}, {type: "null"}]
                     description: The name of the container or host when the flow began, or the DNS name.
@@ -7606,13 +7714,12 @@ components:
                     enum: [container, host, route, name, internet]
                     type: string
                     description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
-                      address without a name; name: an outside address that the client got for a DNS name, or a name
-                      that it was refused; internet: a public address without a name, or all visitors of a published
-                      port."
+                      address without a name; name: an outside address that the client got for a DNS name, or the name
+                      in a query; internet: a public address without a name, or all visitors of a published port."
                   address:
                     anyOf: [{type: string}, {type: "null"}]
                     description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
-                      published port, and for a refused name.
+                      published port, and for the name in a query.
                   name:
                     anyOf: [{type: string}, {type: "null"}]
                     description: The name of the container or host when the flow began, or the DNS name.
@@ -7669,8 +7776,8 @@ components:
                 required: [type, address, name, host]
               protocol:
                 type: string
-                description: "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that the label
-                  `weave.egress` refused."
+                description: "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that an allowlist denied,
+                  or in the week's record also a name that was resolved."
               port:
                 anyOf: [{type: integer}, {type: "null"}]
                 description: The destination port, at the end `to`.
@@ -7734,6 +7841,25 @@ components:
             services gets one flow before any pair gets a second. A flow with the protocol `any` sums up the flows with
             an end outside the mesh for which there was no room. Other hosts report their flows only to an admin."
       required: [self, time, hosts, flows]
+    MissingEntryView:
+      type: object
+      properties:
+        scope:
+          enum: [container, host, mesh]
+          type: string
+          description: "`container`: one container's own list. `host`: a network's list on this host. `mesh`: a network's list on
+            all hosts, which an admin has signed."
+        name: {type: string, description: The name of the container or of the network.}
+        entry: {type: string, description: The entry with which this list would have allowed the connection.}
+        state:
+          enum: [missing, added, gone]
+          type: string
+          description: "missing: the list still lacks the entry; added: it has the entry now; gone: the list no longer exists."
+        command:
+          type: string
+          description: While the entry is missing, the command that adds it. Run it on the client's host, or for a list of the
+            mesh on an admin.
+      required: [scope, name, entry, state]
     NameApprovalRequest:
       type: object
       properties:

@@ -1,5 +1,6 @@
-/** Policies that are suggested from the recorded flows. */
+/** Policies and allowlists that are suggested from the recorded flows. */
 import * as v from "valibot";
+import { AllowlistOwner } from "./allowlists.ts";
 import { FlowRecordView } from "./mesh-map.ts";
 import { about, integer, type Json, word } from "./schema.ts";
 
@@ -59,4 +60,41 @@ export const PolicySuggestionView = v.object({
   unlabelled: about(texts, "The running containers that get no policy, because no label names their service."),
   otherClusters: about(texts, "The clusters whose pods get no policy, because one file is for one policy domain."),
   otherPolicies: about(texts, "The policies in force that also select these containers, and are not replaced."),
+});
+
+export type SuggestedListView = Json<typeof SuggestedListView>;
+const SuggestedListView = v.object({
+  list: about(v.nullable(AllowlistOwner), "The list that is extended. Null if the container has none."),
+  entries: about(texts, "The present entries, followed by the added ones."),
+  added: v.array(
+    v.object({
+      entry: v.string(),
+      reason: about(
+        v.picklist(["connected", "resolved", "denied"]),
+        "connected: the container has connected to it; resolved: it has only resolved the name; denied: the list has denied it.",
+      ),
+    }),
+  ),
+});
+
+export type AllowlistSuggestionView = Json<typeof AllowlistSuggestionView>;
+export const AllowlistSuggestionView = v.object({
+  lists: about(
+    v.array(SuggestedListView),
+    "An item for each list that applies, the container's own first. At least one.",
+  ),
+  omitted: about(
+    v.array(
+      v.object({
+        peer: about(v.string(), "The destination's name or address."),
+        ...connection,
+        reason: about(
+          v.picklist(["unanswered", "dns-server", "no-entry"]),
+          "unanswered: the server never replied; dns-server: the entry would allow queries for any name; no-entry: no entry can name the destination.",
+        ),
+      }),
+    ),
+    "Recorded flows that get no entry.",
+  ),
+  incomplete: about(texts, "Why the lists may not work as they are, a sentence for each reason."),
 });

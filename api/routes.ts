@@ -80,7 +80,7 @@ import {
   PolicyStatusRequest,
   PolicyStatusView,
 } from "./policy.ts";
-import { PolicySuggestionRequest, PolicySuggestionView } from "./policy-suggestion.ts";
+import { AllowlistSuggestionView, PolicySuggestionRequest, PolicySuggestionView } from "./policy-suggestion.ts";
 import { publishRoutes } from "./publish.ts";
 import { ReportView } from "./report.ts";
 import { about, ChangeView, done, type Json, type Parsed, requestListOf, withChanged, word } from "./schema.ts";
@@ -371,6 +371,13 @@ export const routes = {
   ...networkRoutes,
   ...allowlistRoutes,
   ...meshAllowlistRoutes,
+  "GET /v1/allowlists/suggestion": {
+    summary:
+      "Suggest a container's allowlists from this host's record: what it used, or its lists plus what they denied",
+    request: v.object({ container: about(word, "The name of a container, which may have been removed.") }),
+    answer: AllowlistSuggestionView,
+    errors: ["CONTAINER_UNKNOWN", "FLOWS_NOT_COUNTED"],
+  },
   ...serviceRoutes,
   ...decisionRoutes,
   "POST /v1/expose": {

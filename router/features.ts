@@ -180,6 +180,7 @@ export function featuresOf(
     platform: platform.dns,
     queryHooks: {
       screen: () => lateAllowlists.get().screen,
+      resolved: (row, name) => lateFlows.get().resolvedName(row, name),
       resolvers: () => lateRoutes.get().resolvers(),
       services: (port, seen) => lateServices.get().namesFor(port, seen),
       awaitAllowlist: (row) => lateAllowlists.get().rules.awaitFor(row),
@@ -310,6 +311,9 @@ export function featuresOf(
           .withReplicaAt(address)
           .map(({ name }) => withoutDomain(name, config.dns)),
       resolvedNames: (id, address) => names.server.resolvedNames.namesOf(id, address),
+      domain: config.dns.domain,
+      isMeshName: (row, name) => names.replicasOf(name, [row]).length > 0,
+      lists,
       platform: platform.flows,
       gatewayProbePort: probePort,
       file: flowRecordIn(config.stateDirectory),
@@ -330,7 +334,7 @@ export function featuresOf(
     filterBridgedFrames: () => policy.filterBridgedFrames(),
     domain: config.dns.domain,
     hadAllowlists: lists.ofContainers().length + lists.ofNetworks().length > 0,
-    refusedName: (row, name) => flows.refusedName(row, name),
+    refusedName: (row, name, denying) => flows.refusedName(row, name, denying),
   });
   lateAllowlists.set(allowlists);
 
@@ -492,7 +496,14 @@ export function featuresOf(
     ownTrafficFeature(context),
     lanFeature(context, { networks, directory }, platform.lan),
     flows,
-    suggestFeature({ ...records, members: context.members, policy }),
+    suggestFeature({
+      ...records,
+      members: context.members,
+      endpoints: context.endpoints,
+      lists,
+      policy,
+      ownRecord: () => flows.week("self"),
+    }),
     planFeature({ ...context, ...records, decisions, policy }),
     // Claims the addresses that containers have, before anything allocates one.
     containers,

@@ -50,8 +50,11 @@ test("a terminal obeys nothing that others wrote, and they add no line", () => {
 test("JSON says the same as before", () => {
   fc.assert(
     fc.property(value, (rows) => {
-      for (const show of [print, printNext]) {
-        const text = written(() => show({ json: true }, rows, rowsText));
+      for (const show of [
+        () => print({ json: true }, rows, rowsText),
+        () => printNext({ json: true }, [rows], () => ""),
+      ]) {
+        const text = written(show);
         expect(text).not.toMatch(obeyed);
         expect(JSON.parse(text)).toEqual(JSON.parse(JSON.stringify(rows)));
       }

@@ -12,23 +12,20 @@ export interface OutputOptions {
   readonly json?: boolean;
 }
 
-const clearScreen = "\x1b[H\x1b[J";
-
 /** Prints `value` as JSON, or the text that `render` makes of it; an empty text prints nothing. */
 export function print<T>(options: OutputOptions, value: T, render: (value: T) => string): void {
   const text = options.json ? JSON.stringify(value, null, 2) : render(withoutControls(value));
   if (text !== "") printLines(text);
 }
 
-/**
- * Like `print`, for repeated values: one line of JSON for each, or text that replaces the previous text on a terminal.
- */
-export function printNext<T>(options: OutputOptions, value: T, render: (value: T) => string): void {
-  if (options.json) printLines(JSON.stringify(value));
-  else {
-    if (process.stdout.isTTY) process.stdout.write(clearScreen);
-    print(options, value, render);
-  }
+/** Like `print`, for the next items of a stream: JSON has one line for each item. */
+export function printNext<T>(
+  options: OutputOptions,
+  items: readonly T[],
+  render: (items: readonly T[]) => string,
+): void {
+  if (options.json) for (const item of items) printLines(JSON.stringify(item));
+  else print(options, items, render);
 }
 
 /** Prints text with line breaks. */

@@ -171,12 +171,13 @@ function refusal(
   const commands = denying.map(
     ({ list }) => `on ${list.scope === "mesh" ? "an admin" : hop.host.name}: ${allowCommand(list, wanted)}`,
   );
-  return denied(
+  const denial = denied(
     "egress_label",
     hop.host,
     `the allowlist of ${owners.join(" and of ")} does not allow ${wanted}${isUnresolved ? ". Its names allow only the addresses that the container has received from DNS" : ""}`,
     `Run ${commands.join(" and ")}`,
   );
+  return { ...denial, missing: denying.map(({ list }) => ({ ...list, entry: wanted })) };
 }
 
 export function allowlistsContribution(

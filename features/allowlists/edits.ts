@@ -2,8 +2,6 @@
 import { type AllowlistView, allowlistName, type EditedAllowlistView } from "../../api/allowlists.ts";
 import { apiError } from "../../api/error.ts";
 import type { Handlers } from "../../api/routes.ts";
-import { isWildcard, matchesDomain } from "../../base/domain-pattern.ts";
-import { IpSet } from "../../base/ip-set.ts";
 import { shown } from "../../base/json/values.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import {
@@ -11,6 +9,7 @@ import {
   type AllowlistEntry,
   type AppliedAllowlist,
   allowCommand,
+  covers,
   egressLabel,
   formatEntry,
   parseAllowlist,
@@ -41,8 +40,7 @@ export function allowlistHandlers(deps: Deps): Pick<Handlers, "GET /v1/allowlist
   return {
     async "GET /v1/allowlists"({ container }) {
       await deps.networksRead();
-      const found =
-        container === undefined ? [...lists.ofContainers(), ...lists.ofNetworks()] : listsOf(deps, container).all;
+      const found = container === undefined ? lists.all() : listsOf(deps, container).all;
       return found.map((list) => viewOf(deps, list));
     },
     async "POST /v1/allowlists/edit"({ container, network, add, remove }) {
@@ -112,14 +110,6 @@ export function stillAllowed(entries: Allowlist, removed: Allowlist): readonly s
     const wider = entries.find((kept) => covers(kept, entry));
     return wider ? `${formatEntry(entry)} is still allowed by the entry ${formatEntry(wider)}` : [];
   });
-}
-
-/** Whether `wider` allows everything that `entry` does, as far as their text shows. */
-function covers(wider: AllowlistEntry, entry: AllowlistEntry): boolean {
-  if (wider.port !== undefined && wider.port !== entry.port) return false;
-  if ("network" in wider && "network" in entry) return IpSet.of([wider.network]).covers(entry.network);
-  if (!("name" in wider && "name" in entry)) return false;
-  return wider.name === entry.name || (isWildcard(wider.name) && matchesDomain(wider.name, entry.name));
 }
 
 /** @throws CONTAINER_UNKNOWN */

@@ -126,13 +126,10 @@ test.each([
   expect(screens.every(({ screen, rows }) => screen.mayForward(rows[0], name))).toBe(isForwarded);
 });
 
-test("refused names are reported as a user would add them", () => {
+test("each denied name is reported, and no allowed one", () => {
   const { screen, rows, state } = screenOf();
-  for (const name of ["web.weave.internal", "example.net", "example.net.corp.example", "1.2.0.192.in-addr.arpa"])
-    screen.permits(rows[0], name, false);
-  state.now = 1_000;
-  screen.permits(rows[0], "example.net.example.com", false);
-  expect(state.refused).toEqual(["web", "example.net", "example.net.example.com"]);
+  for (const name of ["web.weave.internal", "api.example.com", "example.net"]) screen.permits(rows[0], name, false);
+  expect(state.refused).toEqual(["web.weave.internal", "example.net"]);
 });
 
 test("the query of a container that has ended belongs to no container, also if it ended before the launch", () => {

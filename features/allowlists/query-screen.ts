@@ -3,7 +3,6 @@ import type { Clock, Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import type { AppliedAllowlist } from "../containers/allowlist.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
-import { withoutDomain } from "../dns/answer.ts";
 import type { QueryScreen } from "../dns/server.ts";
 import type { EndpointsView } from "../feature.ts";
 import { entriesFor } from "./permissions.ts";
@@ -23,13 +22,10 @@ export interface ScreenDeps {
 
 /** The upper bound on the time for which a DNS query waits in socket buffers and queues. */
 const queuedMs: Millis = 5_000;
-/** The time within which a client's resolver retries a name with all domains of its search list. */
-const searchMs: Millis = 200;
 
 export class AllowlistScreen implements QueryScreen {
   readonly #deps: ScreenDeps;
   readonly #hasEnded: (address: string) => boolean;
-  readonly #lastRefused = new WeakMap<EndpointRow, { readonly name: string; readonly at: Millis }>();
   #beganAt: Millis = 0;
 
   /** @param hasEnded tells whether an address belonged to a container with an allowlist that has just stopped */
@@ -44,15 +40,14 @@ export class AllowlistScreen implements QueryScreen {
   }
 
   permits({ hostInterface }: Attachment, name: string | undefined, isOfMesh: boolean): boolean {
-    const { endpoints, domain, listsOf } = this.#deps;
-    const row = endpoints.get(hostInterface);
+    const row = this.#deps.endpoints.get(hostInterface);
     if (row === undefined) return false;
-    const lists = listsOf(row);
+    const lists = this.#deps.listsOf(row);
     if (name === undefined) return lists.length === 0;
     // A network's containers find each other without entries. Such a query never leaves the host (`mayForward`).
     const isLocal = isOfMesh || !name.includes(".");
     const denying = lists.filter((list) => !(isLocal && list.scope !== "container") && !this.#isListed(list, name));
-    if (denying.length > 0) this.#report(row, withoutDomain(name, { domain }), denying);
+    if (denying.length > 0) this.#deps.refusedName(row, name, denying);
     return denying.length === 0;
   }
 
@@ -78,18 +73,5 @@ export class AllowlistScreen implements QueryScreen {
   isUnattributable(client: string): boolean {
     const { clock, hadAllowlists } = this.#deps;
     return this.#hasEnded(client) || (hadAllowlists && clock.now() - this.#beganAt < queuedMs);
-  }
-
-  /**
-   * Reports a refused name, unless the user would never add it to the allowlist. That applies to reverse look-ups, and
-   * to retries of a refused name with a domain of the resolver's search list appended.
-   */
-  #report(row: EndpointRow, name: string, lists: readonly AppliedAllowlist[]): void {
-    const last = this.#lastRefused.get(row);
-    const at = this.#deps.clock.now();
-    const isExpansion = last !== undefined && name.startsWith(`${last.name}.`) && at - last.at < searchMs;
-    if (isExpansion || name.endsWith(".arpa")) return;
-    this.#lastRefused.set(row, { name, at });
-    this.#deps.refusedName(row, name, lists);
   }
 }

@@ -5,7 +5,7 @@
 import { type AllowlistOwner, allowlistName } from "../../api/allowlists.ts";
 import { apiError } from "../../api/error.ts";
 import type { Cidr } from "../../base/address.ts";
-import { type DomainPattern, parseDomainPattern } from "../../base/domain-pattern.ts";
+import { type DomainPattern, isWildcard, matchesDomain, parseDomainPattern } from "../../base/domain-pattern.ts";
 import { familyOf, ipOf, type Prefix, parseIp, parseNetwork, prefixOf } from "../../base/ip.ts";
 import { IpSet } from "../../base/ip-set.ts";
 import { shown } from "../../base/json/values.ts";
@@ -63,6 +63,14 @@ export function formatEntry(entry: AllowlistEntry): string {
   const address = ipOf(entry.network);
   const destination = prefixOf(address) === entry.network ? address : entry.network;
   return port !== "" && familyOf(address) === "IPv6" ? `[${destination}]${port}` : destination + port;
+}
+
+/** Whether `wider` allows everything that `entry` does, as far as their text shows. */
+export function covers(wider: AllowlistEntry, entry: AllowlistEntry): boolean {
+  if (wider.port !== undefined && wider.port !== entry.port) return false;
+  if ("network" in wider && "network" in entry) return IpSet.of([wider.network]).covers(entry.network);
+  if (!("name" in wider && "name" in entry)) return false;
+  return wider.name === entry.name || (isWildcard(wider.name) && matchesDomain(wider.name, entry.name));
 }
 
 /** Returns the shell command that adds an entry to a list. For a list of the mesh, it must run on an admin. */

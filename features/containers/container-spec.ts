@@ -31,7 +31,7 @@ export interface ContainerSpec extends Reported {
   readonly networks: readonly NetworkSpec[];
   /** The container's networks of other drivers. */
   readonly ownNetworks: readonly OwnNetwork[];
-  /** Only podman reports this field; see `InspectedContainer.resolvConf`. */
+  /** See `InspectedContainer.resolvConf`. */
   readonly resolvConf?: string | undefined;
   /** Only Docker reports this field and the next three. `EndpointRow` describes them. */
   readonly isForeign?: boolean;

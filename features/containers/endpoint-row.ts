@@ -89,6 +89,8 @@ export const RowSchema = v.object({
    * Docker's resolver in the container.
    */
   dnsServers: v.optional(texts),
+  /** The path on the host of the container's resolv.conf. The container can write to that file. */
+  resolvConf: v.optional(v.string()),
   published: v.optional(v.array(PublishedPortSchema)),
   /** Only for the containers of Docker and podman, and absent until the router has read the container's settings. */
   networkStack: v.optional(v.picklist(networkStacks)),

@@ -98,6 +98,11 @@ export class HostAllowlists {
     return { scope: "container", name: description.name, entries, initial, key };
   }
 
+  /** Returns the lists of all running and stopped containers, and of all networks. */
+  all(): readonly AppliedAllowlist[] {
+    return [...this.ofContainers(), ...this.ofNetworks()];
+  }
+
   /** Returns the own lists of all running and stopped containers. */
   ofContainers(): readonly EditableAllowlist[] {
     return this.#deps.stored.existing().flatMap(({ description }) => this.ofContainer(description) ?? []);

@@ -194,7 +194,7 @@ export class RuntimeFollower {
   }
 
   #observed(row: EndpointRow, spec: ContainerSpec): Observed {
-    const { ownNetworks, published, resolvers, dnsServers, networkStack } = spec;
+    const { ownNetworks, published, resolvers, dnsServers, resolvConf, networkStack } = spec;
     // Only Docker's rows have a network here. podman passes a container's names to its plugin, and never changes them
     // while it runs.
     const network = networkOf(row, spec);
@@ -209,6 +209,7 @@ export class RuntimeFollower {
       networkStack,
       shared: spec.shared,
       ...(resolvers && { resolvers }),
+      ...(resolvConf && { resolvConf }),
       ...(network && { priority: network.priority, runtimeNames: this.#deps.names.ofRuntime(network.names) }),
     };
   }

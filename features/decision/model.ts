@@ -1,4 +1,5 @@
 /** How a feature describes its rules to `decide`. Each method stands for a stage of the packet filter, and is pure. */
+import type { MissingEntry } from "../../api/allowlists.ts";
 import type { DenialReason, PolicyFindingView, Translator, UnknownReason } from "../../api/decision.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Arrival, Connection, Hop, Packet, Side, Translated } from "./connection.ts";
@@ -13,6 +14,8 @@ export interface Denial {
   /** Says what stops the packet, with names. It has no full stop. */
   readonly sentence: string;
   readonly remedy: string | undefined;
+  /** If allowlists deny the destination: the entry that each of them lacks. */
+  readonly missing?: readonly MissingEntry[];
 }
 
 /** Says why the packet probably misses the server that the user means, although nothing drops it. */

@@ -54,3 +54,8 @@ export function addressesIn(response: Buffer): { readonly addresses: readonly Ip
     ),
   };
 }
+
+/** Whether the answer section has a record. Its count is in bytes 6 and 7 of the header. */
+export function hasAnswers(response: Uint8Array): boolean {
+  return Boolean(response[6] || response[7]);
+}

@@ -14,7 +14,7 @@ import { type ClientRow, type Clients, networksOf } from "./clients.ts";
 import { LocalNames } from "./local-names.ts";
 import { type IndexDeps, NameIndex } from "./name-index.ts";
 import { isPlainQuery, queriedHostName, queriedName } from "./query.ts";
-import { addressesIn } from "./records.ts";
+import { addressesIn, hasAnswers } from "./records.ts";
 import type { ResolvedNames } from "./resolved-names.ts";
 import { failure, type NamesOverlay, noSuchName, Responder } from "./responder.ts";
 import type { Asked, DnsTransport, QueryHandler } from "./transport.ts";
@@ -34,6 +34,8 @@ interface QueryCounts {
 /** The parts of other features that take part in answering a query. */
 export interface QueryHooks {
   screen(): QueryScreen;
+  /** Called when a container gets a response with at least one answer. `name` is in lower case. */
+  resolved(receiver: Attachment, name: string): void;
   /** Returns the DNS servers of Kubernetes clusters, by zone. */
   resolvers(): ReadonlyMap<string, string>;
   /** Returns the services as a sender sees them. `port` is undefined unless the sender is a container of this host. */
@@ -153,7 +155,7 @@ export class DnsServer {
     if (response.kind === "ignore") return;
     if (response.kind === "answer") {
       this.counts[response.isName ? "answered" : "unknown"]++;
-      return this.#deliver(asked, row, response.bytes);
+      return this.#deliver(asked, row, name, response.bytes);
     }
     if (row === undefined && this.#deps.isOfMesh(client) && hooks.screen().isUnattributable(client)) return;
     const forwarded = await this.#forward(asked, clients.addresses.get(client), networks);
@@ -168,7 +170,7 @@ export class DnsServer {
         this.#deps.clients().containers.has(client)
       )
         this.resolvedNames.record(row, { name, ...answer });
-      return this.#deliver(asked, row, forwarded);
+      return this.#deliver(asked, row, name, forwarded);
     }
     this.counts[response.otherwise === undefined ? "failed" : "unknown"]++;
     send(response.otherwise ?? forwarded ?? failure(query));
@@ -182,8 +184,14 @@ export class DnsServer {
     return this.#answer(asked, true);
   }
 
-  async #deliver({ query, send }: Asked, row: Attachment | undefined, response: Uint8Array): Promise<void> {
+  async #deliver(
+    { query, send }: Asked,
+    row: Attachment | undefined,
+    name: string | undefined,
+    response: Uint8Array,
+  ): Promise<void> {
     const { hooks } = this.#deps;
+    if (row !== undefined && name !== undefined && hasAnswers(response)) hooks.resolved(row, name);
     const rules = row === undefined ? [] : [hooks.awaitAllowlist(row), hooks.awaitPolicies(row)];
     const pending = rules.filter((written) => written !== undefined);
     // Most responses have nothing to wait for, and are sent synchronously.

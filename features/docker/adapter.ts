@@ -254,7 +254,7 @@ export class DockerAdapter implements RuntimeAdapter {
     const known = { ...container, ownMemberships: joined.filter(({ on }) => !isWeaves(on)) };
     this.#containers.set(id, known);
     for (const inspected of this.#inspectionWatchers) inspected(known);
-    const { netns, dnsServers, published, networkStack } = container;
+    const { netns, dnsServers, resolvConf, published, networkStack } = container;
     return {
       ...specOf(container, joined),
       netns,
@@ -266,6 +266,7 @@ export class DockerAdapter implements RuntimeAdapter {
       // container's start.
       resolvers: dnsServers.length > 0 ? await this.resolversFor(dnsServers) : undefined,
       dnsServers: this.#chosenServers(dnsServers),
+      resolvConf,
       // Report no published ports if Docker writes no firewall rules. docker-proxy then opens all connections, like any
       // other program of the host.
       published: published.length > 0 && this.files.writesRules() ? published : undefined,

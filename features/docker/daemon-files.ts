@@ -77,6 +77,12 @@ export class DaemonFiles {
     return this.#hostConfigOf(id).Dns;
   }
 
+  /** The path of a container's resolv.conf. Docker's API reports it too late for the container's first query. */
+  resolvConfOf(id: string): string | undefined {
+    const folder = this.containersFolder();
+    return folder && `${folder}/${id}/resolv.conf`;
+  }
+
   /** The `NetworkStack` of a container that is starting. Undefined if its file cannot be read. */
   networkStackOf(id: string): NetworkStack | undefined {
     const config = this.#hostConfigOf(id);

@@ -224,9 +224,10 @@ async function prepareStart(
   const inspected = container && adapter.containers.get(container.id);
   const networkStack = inspected?.networkStack ?? (id === undefined ? undefined : adapter.files.networkStackOf(id));
   const priority = container?.networks.find(({ network }) => network === before.network)?.priority;
+  const resolvConf = id === undefined ? undefined : adapter.files.resolvConfOf(id);
   await containers.lifeCycle.run({
     kind: "report",
-    ports: { [port]: { sandbox, resolvers, dnsServers: container?.dnsServers, networkStack, priority } },
+    ports: { [port]: { sandbox, resolvers, dnsServers: container?.dnsServers, resolvConf, networkStack, priority } },
     container,
   });
   // Inspect a known container again, because Docker sends no event when it joins an endpoint a second time.

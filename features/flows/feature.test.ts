@@ -53,6 +53,9 @@ async function launch(disk = { text: undefined as string | undefined, isFull: fa
       routes: () => [],
       resolvedNames: () => [],
       servicesAt: () => [],
+      lists: { all: () => [] },
+      domain: "weave.internal",
+      isMeshName: () => false,
       gatewayProbePort: 1,
       file: "flows",
       platform: {
@@ -60,6 +63,7 @@ async function launch(disk = { text: undefined as string | undefined, isFull: fa
         countAttachedPackets: () => 0,
         areBridgedFramesFiltered: async () => true,
         ownAddresses: () => [],
+        searchDomainsIn: () => [],
         unixMs: () => Date.now(),
         readRecordFile: async () => disk.text,
         removeRecordFile: async () => {},

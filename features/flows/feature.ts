@@ -5,13 +5,15 @@
  * the table of the last hour, and to the record of the last week.
  */
 
+import type { AllowlistOwner } from "../../api/allowlists.ts";
 import { apiError } from "../../api/error.ts";
-import type { FlowRecordsView, FlowRecordView, FlowsView, ProbesRequest } from "../../api/mesh-map.ts";
+import type { FlowRecordsView, FlowRecordView, FlowsRequest, FlowsView, ProbesRequest } from "../../api/mesh-map.ts";
 import type { Handlers } from "../../api/routes.ts";
 import { cidrContains, formatCidr, parseIpv4 } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import { cached } from "../../base/cached.ts";
 import type { Controller } from "../../base/controller.ts";
+import { parseDomainPattern } from "../../base/domain-pattern.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { Revision, Variable } from "../../base/input.ts";
@@ -20,25 +22,31 @@ import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { FeatureOutput } from "../../gossip/survey/survey-types.ts";
 import type { AnnouncedProbe, PageQuestion } from "../../gossip/survey/wire.ts";
+import type { Attachment } from "../../host/containers/attachment.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { dnsPort, serverPorts } from "../../host/filter/dns-ports.ts";
 import { oneAtATime } from "../../host/serialize.ts";
 import { entriesPerSlice, forEachInSlices } from "../../host/slices.ts";
 import { everyMsWhile, idleMs, type Task } from "../../host/system/periodic.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
+import type { HostAllowlists } from "../containers/host-allowlists.ts";
 import { recordPages } from "../containers/record-entry.ts";
 import type { FeatureContext } from "../feature.ts";
 import { AnnouncedProbes } from "./announced-probes.ts";
 import { type CountedFlow, endCountingFlows, type FlowKey } from "./flow-counters.ts";
+import type { Connection } from "./flow-identity.ts";
 import { FlowReader, type Reading } from "./flow-reader.ts";
 import { type Flow, FlowTable, none, type Past } from "./flow-table.ts";
-import { flowView, hasEnd, listed, recordedView } from "./flow-view.ts";
+import { flowView, listed, recordedView } from "./flow-view.ts";
 import { type End, Holders, type HoldersDeps } from "./holders.ts";
+import { Lookups, type LookupsDeps } from "./lookups.ts";
+import { stateUpdater, verdictLacking, withCommands } from "./missing-entries.ts";
 import { emptyRecord, type NamedHost, OtherRecords, type PageHeading, pageFlowBytesMax } from "./other-records.ts";
 import { protocolName, protocolNumber } from "./protocols.ts";
 import { writePauseMs } from "./record-file.ts";
 import { dnsNameText, linesOf } from "./recorded-lines.ts";
-import { FlowVerdicts, type VerdictsDeps } from "./verdicts.ts";
+import { endsMatcher } from "./selection.ts";
+import { type FlowVerdict, FlowVerdicts, type VerdictsDeps } from "./verdicts.ts";
 import { WeekRecord } from "./week-record.ts";
 
 /** How often the kernel's counters are read. This is well within the time for which the kernel remembers a flow. */
@@ -62,10 +70,12 @@ const namesMax = 8;
 interface Deps
   extends HoldersDeps,
     VerdictsDeps,
+    LookupsDeps,
     Pick<
       FeatureContext,
       "kernel" | "event" | "present" | "settings" | "survey" | "controllers" | "revisions" | "watchValues"
     > {
+  readonly lists: Pick<HostAllowlists, "all">;
   /** All hosts of the mesh, also those that are down. */
   hosts(): readonly NamedHost[];
   /** The TCP port at which hosts probe the gateways of routes. */
@@ -87,8 +97,8 @@ export class HostFlows {
     { everyMs: keepEveryMs, run: () => this.#keep() },
   ];
   readonly handlers: Pick<Handlers, Extract<keyof Handlers, `${string} /v1/flows${string}`>> = {
-    "GET /v1/flows": ({ ends }) => this.busiest(shownMax, ends),
-    "GET /v1/flows/week": ({ hosts = "self", ends }) => this.week(hosts, ends),
+    "GET /v1/flows": (request) => this.#lookups.settle().then(() => this.busiest(shownMax, request)),
+    "GET /v1/flows/week": ({ hosts = "self", ...request }) => this.week(hosts, request),
     "POST /v1/flows/probes": ({ probes }) => this.#announce(probes),
   };
   readonly #deps: Deps;
@@ -96,6 +106,7 @@ export class HostFlows {
   readonly #reader: FlowReader;
   readonly #holders: Holders;
   readonly #verdicts: FlowVerdicts;
+  readonly #lookups: Lookups;
   readonly #others: OtherRecords;
   readonly #table = new FlowTable();
   readonly #week = new WeekRecord({
@@ -126,6 +137,7 @@ export class HostFlows {
     this.#deps = deps;
     this.#isCounting = isCounting;
     this.#verdicts = new FlowVerdicts(deps);
+    this.#lookups = new Lookups(deps);
     const changed = () => this.noteChange();
     this.#holders = new Holders(deps);
     for (const source of [deps.endpoints, deps.revisions.members]) source.watch(changed);
@@ -202,26 +214,49 @@ export class HostFlows {
     return this.#reader.read().catch(() => ignoreError("flows-are-read-again"));
   }
 
-  /** Records a denied flow for a container's DNS query that its label `weave.egress` has refused. */
-  refusedName(row: EndpointRow, name: string): void {
+  /** Records a DNS query that these lists have denied, unless it is noise. */
+  refusedName(row: EndpointRow, queried: string, lists: readonly AllowlistOwner[]): void {
     if (this.#reader.problem !== "") return;
+    const at = this.#deps.clock.now();
+    this.#lookups.denied(row, queried, (name) => {
+      const now = this.#deps.clock.now();
+      // A query for a "name" such as 10.0.0.1 must not become an entry for that address.
+      const entry = parseDomainPattern(name) ?? "";
+      const lacking = verdictLacking(lists.map((list) => ({ scope: list.scope, name: list.name, entry })));
+      const flow = this.#queryOf(row, name, at, {
+        verdict: "denied",
+        reason: "egress_label",
+        policies: [],
+        ...lacking,
+      });
+      this.#table.add(now, flow);
+      this.#week.add(recordedView(flow, now));
+    });
+  }
+
+  /** Records that a container has resolved a name. Only the week's record has these flows, which carry no traffic. */
+  resolvedName({ hostInterface }: Attachment, queried: string): void {
+    const row = this.#deps.endpoints.get(hostInterface);
+    if (this.#reader.problem !== "" || row === undefined || row.isPod) return;
     const now = this.#deps.clock.now();
-    const flow: Flow = {
+    this.#lookups.resolved(row, queried, (name) =>
+      this.#week.add(recordedView(this.#queryOf(row, name, now, { verdict: "allowed", policies: [] }), now)),
+    );
+  }
+
+  #queryOf(row: EndpointRow, name: string, at: Millis, verdict: FlowVerdict): Flow {
+    return {
       from: this.#holders.endOf(row),
       to: { id: undefined, type: "name", name: dnsNameText(name), address: null, host: null },
       protocol: "dns",
       port: null,
-      verdict: "denied",
-      reason: "egress_label",
-      policies: [],
-      answered: false,
+      ...verdict,
+      answered: verdict.verdict === "allowed",
       out: { packets: 1, bytes: 0 },
       in: none,
-      firstAt: now,
-      lastAt: now,
+      firstAt: at,
+      lastAt: at,
     };
-    this.#table.add(now, flow);
-    this.#week.add(recordedView(flow, now));
   }
 
   /**
@@ -241,34 +276,46 @@ export class HostFlows {
   }
 
   /**
-   * Returns the flows of the last hour, at most the `limit` busiest.
-   * @param ends if not empty, selects flows by their client or server (see `hasEnd`)
+   * Returns at most `limit` flows of the last hour: the busiest, or the latest if only denied flows are requested.
    * @throws FLOWS_NOT_COUNTED
    */
-  async busiest(limit: number, ends: readonly string[] = []): Promise<FlowsView> {
+  async busiest(limit: number, request: FlowsRequest = {}): Promise<FlowsView> {
     await this.#readIfCounting();
     const { problem, beganAt } = this.#reader;
     if (problem !== "") throw apiError("FLOWS_NOT_COUNTED", `this host counts no flows: ${problem}`);
     const now = this.#deps.clock.now();
-    const flows = this.#table.list(now).filter((flow) => hasEnd(flow, ends));
-    const shown = listed(flows, limit).map((flow) => flowView(flow, now, this.#holders));
+    const all = this.#table.list(now);
+    const flows = all.filter(this.#selector(all, request));
+    const ranked = request.denied ? flows.toSorted((a, b) => b.lastAt - a.lastAt) : flows;
+    const updated = stateUpdater(this.#deps.lists.all());
+    const shown = listed(ranked, limit).map((flow) => withCommands(updated(flowView(flow, now, this.#holders))));
     const omitted = flows.length - shown.length;
     return { flows: shown, omitted, missed: this.#table.missed, countedMs: Math.round(now - beganAt) };
   }
 
-  /**
-   * Returns the distinct connections of the last week that this host, or all hosts, have recorded. It may take 50 s.
-   * @param ends if not empty, selects flows by their client or server (see `hasEnd`)
-   */
-  async week(whose: "self" | "all", ends: readonly string[] = []): Promise<FlowRecordsView> {
+  /** Returns the distinct connections of the last week that this host, or all hosts, have recorded. It may take 50 s. */
+  async week(whose: "self" | "all", request: FlowsRequest = {}): Promise<FlowRecordsView> {
+    await this.#lookups.settle();
     const { self, mac } = this.#deps;
     const others = whose === "all" ? this.#deps.hosts().filter(({ key }) => key !== self) : [];
     const [{ heading, flows }, fetched] = await Promise.all([this.#page(""), this.#others.fetch(others)]);
     const { state, watchedMs, incomplete } = heading;
     const named = { id: mac, name: this.#deps.host(self)?.name ?? mac };
     const own: FlowRecordView = { ...emptyRecord(named, state), watchedMs, incomplete, flows };
-    const matching = (record: FlowRecordView) => record.flows.filter((flow) => hasEnd(flow, ends));
-    return { hosts: [own, ...fetched].map((record) => ({ ...record, flows: matching(record) })) };
+    const records = [own, ...fetched];
+    const isSelected = this.#selector(
+      records.flatMap((record) => record.flows),
+      request,
+    );
+    return {
+      hosts: records.map((record) => ({ ...record, flows: record.flows.filter(isSelected).map(withCommands) })),
+    };
+  }
+
+  #selector(all: readonly Connection[], { ends = [], denied }: FlowsRequest): (flow: Connection) => boolean {
+    const containers = () => [...this.#deps.directory.all()].flatMap(({ name }) => name ?? []);
+    const hasEnd = endsMatcher(ends, all, containers);
+    return (flow) => hasEnd(flow) && (!denied || flow.verdict === "denied");
   }
 
   async #page(after: string, bytesMax?: number) {
@@ -283,7 +330,7 @@ export class HostFlows {
     const heading: PageHeading = isOff
       ? { state: "off", watchedMs: 0, incomplete: [] }
       : { state: "answered", watchedMs, incomplete, next };
-    return { heading, flows };
+    return { heading, flows: flows.map(stateUpdater(this.#deps.lists.all())) };
   }
 
   async #answer(host: PeerKey, question: PageQuestion): Promise<void> {

@@ -5,11 +5,17 @@ import type { Flow } from "./flow-table.ts";
 import type { End, Holders } from "./holders.ts";
 
 export function recordedView(flow: Flow, now: Millis): RecordedFlowView {
-  const { protocol, port, verdict, reason, policies, answered } = flow;
+  const { protocol, port, verdict, reason, policies, missing, remedy, answered } = flow;
   const viewOf = ({ id: _id, ...end }: End): FlowEndView => end;
   const firstMs = Math.round(Math.max(0, now - flow.firstAt));
   const lastMs = Math.round(Math.max(0, now - flow.lastAt));
-  const judged = { verdict, ...(reason && { reason }), policies };
+  const judged = {
+    verdict,
+    ...(reason && { reason }),
+    policies,
+    ...(missing && { missing }),
+    ...(remedy && { remedy }),
+  };
   return { from: viewOf(flow.from), to: viewOf(flow.to), protocol, port, firstMs, lastMs, ...judged, answered };
 }
 
@@ -26,15 +32,6 @@ export function flowView(flow: Flow, now: Millis, holders: Holders): FlowView {
     packetsOut: flow.out.packets,
     packetsIn: flow.in.packets,
   };
-}
-
-/**
- * Whether the name or address of the flow's client or server, or one of the server's services, contains one of the
- * texts. True if `texts` is empty.
- */
-export function hasEnd({ from, to }: Pick<FlowView, "from" | "to">, texts: readonly string[]): boolean {
-  const ends = [from.address, to.address, from.name, to.name, ...(to.services ?? [])];
-  return texts.length === 0 || texts.some((text) => ends.some((end) => end?.includes(text)));
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Everything that the recording of flows needs from the machine, apart from the kernel's reconciler. */
 import { countAttachedPackets } from "../../host/containers/attachment.ts";
 import { areBridgedFramesFiltered } from "../../host/devices/bridged-frames.ts";
+import { searchDomainsIn } from "../../host/system/resolv-conf.ts";
 import { ownAddresses } from "../../host/underlay/underlay-devices.ts";
 import { countFlows, type FlowCounts } from "./flow-counters.ts";
 import { readRecordFile, removeRecordFile, writeRecordFile } from "./record-file.ts";
@@ -14,6 +15,8 @@ export interface FlowsPlatform {
   areBridgedFramesFiltered(version: 4 | 6): Promise<boolean>;
   /** The addresses of all interfaces of the host. */
   ownAddresses(): readonly string[];
+  /** Returns the search list in a container's resolv.conf, or else the host's. */
+  searchDomainsIn(file: string | undefined): readonly string[];
   /** The wall-clock time, in milliseconds since 1970. */
   unixMs(): number;
   /** Returns undefined if the file does not exist. The three file operations throw the system's errors. */
@@ -27,6 +30,7 @@ export const realFlowsPlatform: FlowsPlatform = {
   countAttachedPackets,
   areBridgedFramesFiltered,
   ownAddresses,
+  searchDomainsIn,
   unixMs: () => Date.now(),
   readRecordFile,
   writeRecordFile,

@@ -4,13 +4,14 @@
  * validated, because users copy names from the record into policies and commands. The module is pure.
  */
 import * as v from "valibot";
-import { FlowEndView, FlowView, type RecordedFlowView } from "../../api/mesh-map.ts";
+import { FlowEndView, FlowView, MissingEntryView, type RecordedFlowView } from "../../api/mesh-map.ts";
 import { labels } from "../../api/schema.ts";
 import { parseIp } from "../../base/ip.ts";
 import { wholeNumber } from "../../base/json/schema.ts";
 import { fieldsIn } from "../../base/json/values.ts";
 import { isLabelKey, isNamespace } from "../../base/labels.ts";
 import { listOf, printableUpTo } from "../../base/wire-fields.ts";
+import { isValidMissing } from "./missing-entries.ts";
 
 /** The maximum length of one connection's line, which includes the labels of its client and its server. */
 export const lineBytesMax = 16_384;
@@ -52,6 +53,11 @@ const end = v.pipe(
   }),
   v.check((read) => read.type !== "name" || (read.name !== null && read.name === dnsNameText(read.name))),
 );
+// The command is left out, because a user pastes it into a root shell. The host that shows it builds it itself.
+const missingEntry = v.pipe(
+  v.omit(MissingEntryView, ["command"]),
+  v.check((read) => isValidMissing(read)),
+);
 const flow = v.object({
   from: end,
   to: end,
@@ -63,6 +69,8 @@ const flow = v.object({
   // A later release may have more reasons.
   reason: v.fallback(FlowView.entries.reason, undefined),
   policies: listOf(v.pipe(v.string(), v.regex(/^\w[\w./-]*$/)), 1_024),
+  missing: v.optional(listOf(missingEntry, 1_024)),
+  remedy: v.fallback(v.optional(sentence), undefined),
   answered: v.boolean(),
 });
 

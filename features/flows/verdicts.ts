@@ -9,15 +9,17 @@ import type { Millis } from "../../base/time.ts";
 import type { Connection } from "../decision/connection.ts";
 import { type Decision, decide } from "../decision/decide.ts";
 import type { Decisions } from "../decision/feature.ts";
+import type { Stop } from "../decision/model.ts";
 import { containerAt } from "../decision/origin.ts";
 import type { Snapshot } from "../decision/snapshot.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { FlowKey } from "./flow-counters.ts";
 import type { End, Ends } from "./holders.ts";
+import { verdictLacking } from "./missing-entries.ts";
 import { protocolName } from "./protocols.ts";
 
 /** The verdict on a flow whose packets do not show that it has passed. */
-export type FlowVerdict = Pick<FlowView, "verdict" | "reason" | "policies">;
+export type FlowVerdict = Pick<FlowView, "verdict" | "reason" | "policies" | "missing" | "remedy">;
 
 export interface Judgement extends FlowVerdict {
   /**
@@ -146,11 +148,25 @@ function verdictOf(decision: Decision, protocol: DecisionProtocol, self: PeerKey
   const byPolicy = denying && (`policy_${denying.direction}` as const);
   const denial = decision.verdict === "denied" ? decision.reason : (decision.expected?.reason ?? byPolicy);
   if (denial === undefined) return { verdict: "unknown", reason: decision.reason, policies };
-  const { key, isReachable } = (decision.verdict === "unknown" ? (decision.expected ?? decision) : decision).host;
+  const stop = decision.verdict === "unknown" ? (decision.expected ?? decision) : decision;
+  const { key, isReachable } = stop.host;
   const needsSilence = key !== self;
   // A server answers a SYN or a ping even if no program listens, so silence confirms another host's denial. It proves
   // nothing if that host is offline, or if this host is the one whose rules have failed.
   const isSilenceProof = needsSilence && isReachable && (protocol === "tcp" || protocol === "icmp");
   if (decision.verdict === "unknown" && !isSilenceProof) return unenforced;
-  return { verdict: "denied", reason: denial, policies: denial === byPolicy ? policies : [], needsSilence };
+  return {
+    verdict: "denied",
+    reason: denial,
+    policies: denial === byPolicy ? policies : [],
+    needsSilence,
+    ...remedyOf(stop),
+  };
+}
+
+function remedyOf(stop: Stop): Pick<FlowVerdict, "missing" | "remedy"> {
+  // The remedy of an unknown verdict only says how to find out more.
+  if (stop.verdict === "unknown") return {};
+  if (stop.missing !== undefined) return verdictLacking(stop.missing);
+  return stop.remedy === undefined ? {} : { remedy: stop.remedy };
 }

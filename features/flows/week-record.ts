@@ -232,13 +232,15 @@ export class WeekRecord {
     const { type, address, name } = row.flow.to;
     if (type === "name" && address !== null && name !== null)
       this.#names.set(`${identityOf(row.flow.from)} ${address}`, name);
+    const isMinor = !row.flow.answered || row.flow.protocol === "dns";
     // All stopped containers share one quota. Otherwise short jobs with ever new names would each get a share of the
     // table, and displace the connections of running containers.
-    const claim = { owner: this.#deps.hasEnded(owner) ? "" : identityOf(owner), size, isMinor: !row.flow.answered };
+    const claim = { owner: this.#deps.hasEnded(owner) ? "" : identityOf(owner), size, isMinor };
     for (const { flow } of this.#rows.set(key, row, claim)) {
       const loser = ownerOf(flow);
       const whose = this.#deps.hasEnded(loser) ? "containers that have ended" : (loser.name ?? "unknown addresses");
-      this.miss(`the record had no room for all ${flow.answered ? "" : "unanswered "}connections of ${whose}`);
+      const connections = flow.answered ? "connections" : "unanswered connections";
+      this.miss(`the record had no room for all ${flow.protocol === "dns" ? "DNS queries" : connections} of ${whose}`);
     }
   }
 }

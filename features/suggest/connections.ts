@@ -31,6 +31,12 @@ export interface Connection extends Pick<RecordedFlowView, "protocol" | "port" |
   readonly outcome: "answered" | "unanswered" | "denied";
 }
 
+/** A name that a container has resolved. */
+export interface Lookup {
+  readonly from: End;
+  readonly name: string;
+}
+
 /** A container or pod that runs now, on any host. */
 export interface RunningContainer extends FlowEndView {
   readonly floating: readonly string[];
@@ -58,7 +64,7 @@ const protocolsWithPorts: ReadonlyMap<string, Protocol> = new Map([
 
 /**
  * Merges the hosts' records into distinct connections, because the hosts of both ends record the same connection. DNS
- * queries that `weave.egress` has refused are skipped. O(flows).
+ * queries are skipped. O(flows).
  * A confined host's record is not merged with others, because it counts only for that host's own containers.
  */
 export function connectionsIn(
@@ -67,6 +73,21 @@ export function connectionsIn(
 ): readonly Connection[] {
   const byReporter = Map.groupBy(records, ({ id }) => (mesh.confinedHosts.has(id) ? id : undefined));
   return [...byReporter].flatMap(([confinedReporter, reported]) => merge(reported, endReader(mesh, confinedReporter)));
+}
+
+/** Returns the names that containers have resolved. Only a container's own host can know them. */
+export function lookupsIn(
+  records: readonly FlowRecordView[],
+  mesh: Pick<Mesh, "ranges" | "running" | "confinedHosts">,
+): readonly Lookup[] {
+  const endOf = endReader(mesh, undefined);
+  return records.flatMap(({ id, flows }) =>
+    flows.flatMap(({ from, to: { name }, protocol, verdict }) =>
+      protocol === "dns" && verdict === "allowed" && from.host === id && name !== null
+        ? { from: endOf(from), name }
+        : [],
+    ),
+  );
 }
 
 function merge(records: readonly FlowRecordView[], endOf: (end: FlowEndView) => End): readonly Connection[] {

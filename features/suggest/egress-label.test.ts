@@ -7,5 +7,5 @@ test("the label names a service whose recorded replicas have all stopped", () =>
   const replica: FlowEndView = { type: "container", address: null, name: "blue", host: null, services: ["web"] };
   const workload = { cluster: undefined, namespace: "default", name: "web", selector: {}, members: [replica] };
   const permission = { peer: { text: "web", workload }, services: [{ protocol: "TCP", port: 80 }] } as const;
-  expect(egressLabelOf([permission], "weave.internal")).toBe("blue:80,web:80");
+  expect(egressLabelOf([permission], { resolved: new Set(), domain: "weave.internal" })).toBe("blue:80,web:80");
 });

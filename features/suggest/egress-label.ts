@@ -6,50 +6,70 @@
 import { isWildcard, parseDomainPattern } from "../../base/domain-pattern.ts";
 import { familyOf } from "../../base/ip.ts";
 import { composeService } from "../../host/runtimes/container-labels.ts";
-import { entriesMax } from "../containers/allowlist.ts";
+import { entriesMax, parseEntry } from "../containers/allowlist.ts";
 import type { RunningContainer } from "./connections.ts";
 import type { Permission } from "./manifests.ts";
 import type { NamedPeer } from "./peers.ts";
 import { identityOf, type Workload } from "./services.ts";
 
+/** The names that a client has resolved, and the mesh's DNS domain. */
+export interface Naming {
+  readonly resolved: ReadonlySet<string>;
+  readonly domain: string;
+}
+
 /**
  * Returns the label's value. Returns undefined if the label cannot list all peers, because it would then cut the
- * service off from the remaining ones. `domain` is the mesh's DNS domain.
+ * service off from the remaining ones.
  */
-export function egressLabelOf(egress: readonly Permission[], domain: string): string | undefined {
-  const entries = new Set<string>();
-  for (const { peer, services } of egress) {
-    const targets = targetsOf(peer, domain);
-    if (targets.length === 0) return undefined;
-    // A port in an entry covers only TCP and UDP, so a peer with SCTP traffic is listed without ports.
-    const needsAll = services.some(({ protocol }) => protocol === "SCTP");
-    const ports = services.map(({ port }) => port).toSorted((a, b) => a - b);
-    for (const target of targets) {
-      const withPort = (port: number) => (familyOf(target) === "IPv6" ? `[${target}]:${port}` : `${target}:${port}`);
-      for (const entry of needsAll ? [target] : ports.map(withPort)) entries.add(entry);
-    }
-  }
-  return entries.size > entriesMax ? undefined : [...entries].join(",");
+export function egressLabelOf(egress: readonly Permission[], naming: Naming): string | undefined {
+  const perPeer = egress.map((permission) => entriesOf(permission, naming));
+  if (perPeer.some(({ length }) => length === 0)) return undefined;
+  const connected = [...new Set(perPeer.flat())];
+  const entries = [...connected, ...unlistedNames(connected, naming)];
+  return entries.length > entriesMax ? undefined : entries.join(",");
+}
+
+/** Returns the entries that allow a peer, or none if no entry can name it. Without services, they allow every protocol. */
+export function entriesOf({ peer, services }: Permission, naming: Naming): readonly string[] {
+  // A port in an entry covers only TCP and UDP, so a peer with SCTP traffic is listed without ports.
+  const needsAll = services.length === 0 || services.some(({ protocol }) => protocol === "SCTP");
+  const ports = services.map(({ port }) => port).toSorted((a, b) => a - b);
+  return targetsOf(peer, naming).flatMap((target) => {
+    const withPort = (port: number) => (familyOf(target) === "IPv6" ? `[${target}]:${port}` : `${target}:${port}`);
+    return needsAll ? target : ports.map(withPort);
+  });
+}
+
+/** Returns the resolved names whose queries these entries would deny. Each is a valid entry. */
+export function unlistedNames(entries: readonly string[], { resolved }: Naming): readonly string[] {
+  const listed = new Set(
+    entries.flatMap((text) => parseEntry(text) ?? []).flatMap((entry) => ("name" in entry ? entry.name : [])),
+  );
+  return [...resolved].filter((name) => isEntry(name) && !listed.has(name)).toSorted();
 }
 
 /**
  * Returns the names and addresses under which the label lists a peer. All of a peer's mesh names are listed, because
- * the record does not say which name the client used, and the label refuses queries for unlisted names.
+ * the record does not say which name the client used for a connection.
  */
-function targetsOf({ workload, domainName, address, meshNames = [] }: NamedPeer, domain: string): readonly string[] {
+function targetsOf(
+  { workload, domainName, address, meshNames = [] }: NamedPeer,
+  { resolved, domain }: Naming,
+): readonly string[] {
   // Append the mesh's domain to a name that contains a dot. Otherwise the label would read the name as a site on the
   // internet, and a peer could open any site for the client by naming itself after that site.
-  const entriesOf = (names: readonly string[]) =>
+  const qualified = (names: readonly string[]) =>
     names.map((name) => (name.includes(".") ? `${name}.${domain}` : name)).filter(isEntry);
-  if (workload !== undefined) return entriesOf(dnsNamesOf(workload));
-  return [domainName ?? [], entriesOf(meshNames), address ?? []].flat();
+  if (workload !== undefined) return qualified(dnsNamesOf(workload, resolved));
+  return [domainName ?? [], qualified(meshNames), address ?? []].flat();
 }
 
 /**
- * Returns a service's names in the mesh's DNS that stay valid when its containers are replaced. The list is empty if
- * any of its containers has no such name, and always for pods.
+ * Returns a service's names in the mesh's DNS that stay valid when its containers are replaced, or that the client has
+ * resolved. The list is empty if any of its containers has no such name, and always for pods.
  */
-function dnsNamesOf({ cluster, members }: Workload): readonly string[] {
+function dnsNamesOf({ cluster, members }: Workload, resolved: Naming["resolved"]): readonly string[] {
   if (cluster !== undefined) return [];
   const running = members.filter((member): member is RunningContainer => "dnsNames" in member);
   const service = identityOf(members[0] ?? {})[composeService]?.toLowerCase();
@@ -59,7 +79,7 @@ function dnsNamesOf({ cluster, members }: Workload): readonly string[] {
       ? running.map(({ dnsNames }) => dnsNames)
       : members.map(({ name, services = [] }) => [service ?? name?.toLowerCase() ?? "", ...services]);
   const lasting = perContainer.map((names) =>
-    names.filter((name) => isEntry(name) && !isGenerated(name, service, names)),
+    names.filter((name) => isEntry(name) && (resolved.has(name) || !isGenerated(name, service, names))),
   );
   return lasting.some((names) => names.length === 0) ? [] : [...new Set(lasting.flat())].toSorted();
 }

@@ -1,25 +1,36 @@
-/** The API's handler for `weave policy suggest`. */
+/** The API's handlers for `weave policy suggest` and `weave egress suggest`. */
 import { apiError } from "../../api/error.ts";
-import type { PolicySuggestionView } from "../../api/policy-suggestion.ts";
+import type { FlowRecordsView, FlowRecordView } from "../../api/mesh-map.ts";
+import type { AllowlistSuggestionView, PolicySuggestionView } from "../../api/policy-suggestion.ts";
+import type { Labels } from "../../api/policy-types.ts";
 import { shown } from "../../base/json/values.ts";
 import { abridged } from "../../base/lists.ts";
+import { composeProject, composeService } from "../../host/runtimes/container-labels.ts";
+import { entriesMax } from "../containers/allowlist.ts";
+import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { HostPolicy } from "../policy/host-policy.ts";
+import { allowlistSuggestionOf } from "./allowlist-suggestion.ts";
 import type { Mesh } from "./connections.ts";
-import { type RecordsDeps, readRecords } from "./records.ts";
+import { LatestLists, type LatestListsDeps } from "./latest-lists.ts";
+import { meshOf, type RecordsDeps, readRecords } from "./records.ts";
 import { suggestionOf } from "./suggestion.ts";
 
-interface Deps extends RecordsDeps, Pick<FeatureContext, "members"> {
+interface Deps extends RecordsDeps, LatestListsDeps, Pick<FeatureContext, "members"> {
   readonly policy: Pick<HostPolicy, "preview">;
+  /** Returns only this host's record. */
+  ownRecord(): Promise<FlowRecordsView>;
 }
 
 const namespacesShown = 10;
 
 export function suggestFeature(deps: Deps): Feature {
+  const latestLists = new LatestLists(deps);
   return {
     name: "suggest",
     handlers: {
       "GET /v1/policy/suggestion": ({ namespace }) => suggest(deps, namespace),
+      "GET /v1/allowlists/suggestion": ({ container }) => suggestAllowlists(deps, latestLists, container),
     },
   };
 }
@@ -38,6 +49,43 @@ async function suggest(deps: Deps, namespace: string | undefined): Promise<Polic
     throw apiError("POLICY_NAMESPACE_UNKNOWN", text, { namespace });
   }
   return { hosts, ...suggestionOf({ ...recorded, namespace, inForce }) };
+}
+
+/** @throws CONTAINER_UNKNOWN, FLOWS_NOT_COUNTED */
+async function suggestAllowlists(
+  deps: Deps,
+  latestLists: LatestLists,
+  container: string,
+): Promise<AllowlistSuggestionView> {
+  const record = (await deps.ownRecord()).hosts[0] as FlowRecordView;
+  if (record.state === "off")
+    throw apiError("FLOWS_NOT_COUNTED", "this host records no connections. weave flows says why");
+  const flows = openedBy(container, record, deps.endpoints.all());
+  const denying = flows.flatMap(({ missing = [] }) => missing);
+  const lists = latestLists.of(container, denying);
+  if (lists === undefined && flows.length === 0) {
+    const text = `no container with the name ${shown(container)} is running or was recorded on this host. weave flows --week lists the recorded ones`;
+    throw apiError("CONTAINER_UNKNOWN", text, { container });
+  }
+  const mesh = meshOf(deps, deps.policy.preview([]).objects.podRanges, confinedHostsOf(deps));
+  const suggestion = allowlistSuggestionOf({ ...record, flows }, lists ?? [], mesh);
+  const incomplete = record.incomplete.map((reason) => `entries may be missing, because ${reason}`);
+  if (lists === undefined && denying.length > 0)
+    incomplete.push(`the router no longer knows the list of ${container}, so entries that it did not use are missing`);
+  if (suggestion.lists.some(({ entries }) => entries.length > entriesMax))
+    incomplete.push(`a list may have only ${entriesMax} entries. Replace some with wildcards, such as *.example.org`);
+  return { ...suggestion, incomplete };
+}
+
+/** Returns the flows of which a container of this host is the client. */
+function openedBy(name: string, { id, flows }: FlowRecordView, rows: readonly EndpointRow[]) {
+  const own = flows.filter(({ from }) => from.type === "container" && from.host === id);
+  // The replicas of a Compose service share their rows in the record, under the name of whichever was the latest.
+  const named = own.find(({ from }) => from.name === name)?.from ?? rows.find((row) => row.name === name)?.labelled;
+  const { [composeProject]: project, [composeService]: service } = named?.labels ?? {};
+  const isReplica = (labels: Labels = {}) =>
+    service !== undefined && labels[composeService] === service && labels[composeProject] === project;
+  return own.filter(({ from }) => from.name === name || isReplica(from.labels));
 }
 
 function confinedHostsOf({ members }: Deps): Mesh["confinedHosts"] {

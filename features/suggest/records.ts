@@ -4,7 +4,7 @@ import { pushAll } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import { isContainer, podOf, uidOf } from "../policy/mesh-objects.ts";
-import { connectionsIn, type Mesh, type RunningContainer } from "./connections.ts";
+import { connectionsIn, lookupsIn, type Mesh, type RunningContainer } from "./connections.ts";
 
 export interface RecordsDeps {
   readonly directory: Pick<DirectoryView, "all">;
@@ -19,14 +19,19 @@ export interface RecordsDeps {
 /** Fetches the records of all hosts, and merges them into connections. `ranges` are the mesh's CIDRs. */
 export async function readRecords(deps: RecordsDeps, ranges: readonly string[], confinedHosts: Mesh["confinedHosts"]) {
   const { hosts } = await deps.records();
-  const mesh = {
-    domain: deps.domain,
-    ranges,
-    running: runningContainers(deps),
-    givenNames: givenNamesOf(deps, confinedHosts),
-    confinedHosts,
+  const mesh = meshOf(deps, ranges, confinedHosts);
+  return {
+    ...mesh,
+    hosts: hosts.map(({ flows: _flows, ...host }) => host),
+    connections: connectionsIn(hosts, mesh),
+    lookups: lookupsIn(hosts, mesh),
   };
-  return { ...mesh, hosts: hosts.map(({ flows: _flows, ...host }) => host), connections: connectionsIn(hosts, mesh) };
+}
+
+/** Returns the present facts that describe the ends of recorded connections. */
+export function meshOf(deps: RecordsDeps, ranges: readonly string[], confinedHosts: Mesh["confinedHosts"]): Mesh {
+  const givenNames = givenNamesOf(deps, confinedHosts);
+  return { domain: deps.domain, ranges, running: runningContainers(deps), givenNames, confinedHosts };
 }
 
 /** Lists the running containers and pods of all hosts, with the labels that policies see. */

@@ -13,8 +13,8 @@ import { resolverPort } from "../policy/compiler/frame.ts";
 import { type Direction, selectsPod } from "../policy/objects/policy.ts";
 import { namespaceOf } from "../policy/objects/read-objects.ts";
 import type { Service } from "../policy/verdict.ts";
-import { type Connection, type Mesh, serviceOf } from "./connections.ts";
-import { egressLabelOf } from "./egress-label.ts";
+import { type Connection, type Lookup, type Mesh, serviceOf } from "./connections.ts";
+import { egressLabelOf, type Naming } from "./egress-label.ts";
 import { type FittedSubject, fitSubjects, type InForce } from "./existing-policies.ts";
 import { type Manifest, namePoliciesOf, networkPolicyOf, type Permission } from "./manifests.ts";
 import { type NamedPeer, peerOf, type UnnamedPeer } from "./peers.ts";
@@ -22,6 +22,7 @@ import { clusterOf, distinctLabelsOf, type Workload, workloadsOf } from "./servi
 
 export interface SuggestionInput extends Mesh {
   readonly connections: readonly Connection[];
+  readonly lookups: readonly Lookup[];
   /** The namespace for which to suggest policies. Undefined means all namespaces. */
   readonly namespace: string | undefined;
   /** The mesh's policies that are in force. */
@@ -47,9 +48,9 @@ const bytesMax = 60_000;
  * @throws HOSTS_OUTDATED
  */
 export function suggestionOf(input: SuggestionInput): Omit<PolicySuggestionView, "hosts"> {
-  const { connections, running, namespace } = input;
+  const { connections, lookups, running, namespace, domain } = input;
   const workloads = workloadsOf(
-    new Set([...running, ...connections.flatMap(({ from, to }) => [from, to])]),
+    new Set([...running, ...connections.flatMap(({ from, to }) => [from, to]), ...lookups.map(({ from }) => from)]),
     input.confinedHosts,
   );
   const isAskedFor = (end: { readonly namespace?: string | undefined }) =>
@@ -76,9 +77,11 @@ export function suggestionOf(input: SuggestionInput): Omit<PolicySuggestionView,
   }
   // The mesh's policies do not apply to pods.
   const fitted = fitSubjects(subjects, { ...input.inForce, ...(cluster !== undefined && { policies: new Map() }) });
-  const services = Array.from(fitted, ([subject, fit]) =>
-    serviceViewOf(subject, fit, uses.get(subject) ?? [], input.domain),
-  );
+  const lookupsBy = Map.groupBy(lookups, ({ from }) => workloads.get(from));
+  const services = Array.from(fitted, ([subject, fit]) => {
+    const resolved = new Set(lookupsBy.get(subject)?.map(({ name }) => name));
+    return serviceViewOf(subject, fit, uses.get(subject) ?? [], { resolved, domain });
+  });
   const isUnlabelled = (end: FlowEndView) => isAskedFor(end) && clusterOf(end) === cluster && !workloads.has(end);
   return {
     cluster: cluster ?? null,
@@ -105,7 +108,7 @@ function refuseUnreadable(subjects: readonly Workload[], { policies }: InForce):
  * Whether a connection is a query of Docker's resolver, which is left out of suggestions. It needs no egress rule, and
  * listing its server in `weave.egress` would let the container send queries for any name.
  */
-function isResolverQuery({ from, to, protocol, port }: Connection): boolean {
+export function isResolverQuery({ from, to, protocol, port }: Connection): boolean {
   return port === resolverPort && protocol !== "sctp" && (from.resolvers ?? []).some((server) => server === to.address);
 }
 
@@ -113,7 +116,7 @@ function serviceViewOf(
   subject: Workload,
   fit: FittedSubject,
   uses: readonly Use[],
-  domain: string,
+  naming: Naming,
 ): SuggestedServiceView {
   const ingress = permissionsOf(subject, fit, uses, "ingress");
   const egress = permissionsOf(subject, fit, uses, "egress");
@@ -133,7 +136,7 @@ function serviceViewOf(
     names,
     egressLabel:
       names.length > 0 && subject.cluster === undefined
-        ? (egressLabelOf([...egress.permitted, ...egress.leftToOthers], domain) ?? null)
+        ? (egressLabelOf([...egress.permitted, ...egress.leftToOthers], naming) ?? null)
         : null,
     omitted: [...ingress.omitted, ...egress.omitted],
     limitedBy: [...ingress.limitedBy.union(egress.limitedBy)].toSorted(),

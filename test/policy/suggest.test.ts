@@ -159,7 +159,8 @@ describe("a suggestion", () => {
   });
 
   test("from several runs of a job is one policy, which also restricts the next run", () => {
-    const run = (number: number) => container(`run${number}`, number, { app: "job", "ci.example.com/job": `${number}` });
+    const run = (number: number) =>
+      container(`run${number}`, number, { app: "job", "ci.example.com/job": `${number}` });
     const [first, second, other] = [1, 2, 3].map((at) => outside("internet", `192.0.2.${at}`));
     const suggested = suggest([flow(run(1), first!, "tcp/443"), flow(run(2), second!, "tcp/443")]);
     const next = [first!, second!, other!].map((to) => flow(run(3), to, "tcp/443"));
@@ -274,6 +275,19 @@ describe("a suggestion", () => {
       "db:5432,pg:5432,printer:631,192.168.5.50:631,[2001:db8::1]:123,api.example.com:443,nas.example.org:445,192.168.5.2:445,h1,10.32.9.1",
     );
     expect(labelOf([...flows, flow(web, pod("api-1", 5, { app: "api" }, "prod"), "tcp/1")])).toBeNull();
+  });
+
+  test("has a label that also lists the names that were only resolved, but none that was denied or is invalid", () => {
+    const query = (name: string, more = {}) => flow(web, outside("name", null, name), "dns", more);
+    const flows = [
+      flow(web, outside("name", "192.0.2.1", "mirror.example.org"), "tcp/80"),
+      ...["mirror.example.org", "_http._tcp.deb.example.com", "*.example.org", "a,b"].map((name) => query(name)),
+      query("denied.example.org", { verdict: "denied" }),
+    ];
+    const invented = flow(web, { ...outside("name", null, "example.net"), host: "2" }, "dns");
+    expect(suggest(flows, [], undefined, [invented]).view.services).toMatchObject([
+      { egressLabel: "mirror.example.org:80,_http._tcp.deb.example.com", names: ["mirror.example.org"] },
+    ]);
   });
 
   test("writes a peer's name that has a dot with the mesh's domain, so that the label permits no site of that name", () => {

@@ -5,7 +5,7 @@ import type { Labels, PolicyObjects } from "../../api/policy-types.ts";
 import { readManifest } from "../../features/policy/objects/manifest.ts";
 import { Objects } from "../../features/policy/objects/objects.ts";
 import { namespaceOf } from "../../features/policy/objects/read-objects.ts";
-import { connectionsIn, type RunningContainer } from "../../features/suggest/connections.ts";
+import { connectionsIn, lookupsIn, type RunningContainer } from "../../features/suggest/connections.ts";
 import { suggestionOf } from "../../features/suggest/suggestion.ts";
 import { manifestsIn } from "../../weave-cli/policy/policy-apply.ts";
 import { suggestionText } from "../../weave-cli/policy/policy-suggest.ts";
@@ -71,8 +71,9 @@ export function suggest(
     running: now,
     givenNames: new Map([["192.168.5.50", ["printer"]]]),
   };
-  const connections = connectionsIn([{ ...recordOf(ofFriend), id: "2" }, recordOf(flows)], mesh);
-  const view = { hosts: [recordOf([])], ...suggestionOf({ ...mesh, connections, namespace, inForce: existing }) };
+  const records = [{ ...recordOf(ofFriend), id: "2" }, recordOf(flows)];
+  const recorded = { connections: connectionsIn(records, mesh), lookups: lookupsIn(records, mesh) };
+  const view = { hosts: [recordOf([])], ...suggestionOf({ ...mesh, ...recorded, namespace, inForce: existing }) };
   const text = suggestionText(view);
   // The text says what the API's answer says.
   const manifests = manifestsIn("suggested.yaml", text).map(({ value }) => value);

@@ -82,14 +82,19 @@ export function addCommands(program: Command): void {
     usage: "flows [ends...]",
     summary: "List the connections of containers",
     details:
-      "Shows the last hour's connections of this host's containers, most traffic first: names, port, bytes in both directions, and the verdict when the connection began: allowed; denied, with the reason; or unknown, if there was no answer and only another host can tell. An outside address appears under the DNS name that the container resolved, and the visitors of a published port are one row. A restart of the router clears this list, but not the record that --week shows. ENDS are parts of names, services or addresses. If you give some, only matching connections are shown. Exit status 6 with --week or --all: the record of a host is missing.",
+      "Shows the last hour's connections of this host's containers, most traffic first: names, port, bytes in both directions, and the verdict when the connection began: allowed; denied, with the reason; or unknown, if there was no answer and only another host can tell. An outside address appears under the DNS name that the container resolved, and the visitors of a published port are one row. A restart of the router clears this list, but not the record that --week shows. If you give ENDS, only matching connections are shown: an address, or the name of a container, host or service, matches only itself, and any other text matches as a part of a name or address. With --denied, each row is followed by the weave egress command that would allow it, or by another remedy. Denied DNS queries are listed too, except those that only the search list in resolv.conf has caused. Exit status 6 with --week or --all: the record of a host is missing.",
     examples: [
       ["flows", ""],
-      ["flows db --follow", ""],
+      ["flows job --denied", "see what is denied, and how to allow it"],
+      ["flows --denied --follow", "watch denials as they happen"],
       ["flows db --week", ""],
     ],
   })
-    .option("-f, --follow", "repeat every two seconds")
+    .option("--denied", "list only denied connections, latest first, each with its remedy")
+    .option(
+      "-f, --follow",
+      "keep running, and print a row for each new attempt or traffic; with --json, one object per line",
+    )
     .addOption(new Option("--week", "list the distinct connections of the last week, latest first").conflicts("follow"))
     .addOption(new Option("-a, --all", "as --week, for all hosts; only for an admin").conflicts("follow"))
     .action(lazily(async () => (await import("../diagnosis/flows.ts")).flows));

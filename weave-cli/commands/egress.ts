@@ -36,11 +36,19 @@ export function addCommands(program: Command): void {
     ],
   }).action(lazily(async () => (await import("../containers/egress.ts")).list));
 
+  command(egress, {
+    usage: "suggest <container>",
+    summary: "Print an allowlist for what a container has used or was denied",
+    details:
+      "Reads this host's record of the last week, so it needs no admin, and works after the container was removed. CONTAINER is a name, and all runs with that name count. For a container without a list, prints what it has connected to or resolved. For a restricted container, prints each of its lists plus what that list has denied, one list per line. Standard error explains each added entry: check them, because the container chooses what it tries to reach. Nothing is changed. Exit status 6: entries may be missing, or the list is too long.",
+    examples: [["egress suggest build", "print a value for the label weave.egress"]],
+  }).action(lazily(async () => (await import("../containers/egress-suggest.ts")).suggest));
+
   const add = command(egress, {
     usage: "add [container] [entries...]",
     summary: "Allow more destinations",
     details:
-      "The container keeps running. weave flows shows what it has tried to reach. With --mesh, the first entry creates the list, which denies all other destinations outside the network.",
+      "The container keeps running. weave flows --denied shows what it has tried to reach. With --mesh, the first entry creates the list, which denies all other destinations outside the network.",
     terms: entries,
     examples: [
       ["egress add agent pypi.org:443 files.pythonhosted.org:443", ""],

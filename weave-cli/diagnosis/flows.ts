@@ -1,118 +1,75 @@
-/**
- * `weave flows`: the connections of this host's containers in the last hour, most traffic first, or those of the last
- * week.
- */
+/** `weave flows`: the connections of this host's containers in the last hour, or those of the last week. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../../api/client.ts";
-import type { FlowEndView, FlowRecordsView, FlowsView, RecordedFlowView } from "../../api/mesh-map.ts";
-import { maxOf } from "../../base/lists.ts";
+import type { FlowsView, FlowView } from "../../api/mesh-map.ts";
 import { exitStatuses } from "../exit-code.ts";
-import { print, printNext } from "../output.ts";
-import { bytes, duration, table } from "../render.ts";
-import { gapLines, serviceText, watchedLines } from "./flow-records-text.ts";
+import { note, print, printNext } from "../output.ts";
+import { flowsText, headOf, linesOf, lossLines, rowOf, type Selection, weekText } from "./flows-text.ts";
 
 export interface FlowsOptions {
   readonly json?: boolean;
+  readonly denied?: boolean;
   readonly follow?: boolean;
   readonly week?: boolean;
   /** Like `week`, but lists the connections of all hosts. */
   readonly all?: boolean;
 }
 
-const everyMs = 2_000;
-const hourMs = 3_600_000;
+const everyMs = 1_000;
 
-/** @param ends if not empty, only flows whose source or destination contains one of these texts are listed */
+/** @param ends if not empty, only flows whose source or destination matches one of these texts are listed */
 export async function flows(ends: readonly string[], options: FlowsOptions): Promise<void> {
-  const { json = false, follow = false, week = false, all = false } = options;
+  const { json = false, denied = false, follow = false, week = false, all = false } = options;
   const client = new WeaveClient();
+  const selection = { ends: [...ends], denied };
   if (week || all) {
-    const records = await client.call("GET /v1/flows/week", { ends: [...ends], hosts: all ? "all" : "self" });
-    print({ json }, records, (view) => weekText(view, ends));
+    const records = await client.call("GET /v1/flows/week", { ...selection, hosts: all ? "all" : "self" });
+    print({ json }, records, (view) => weekText(view, selection));
     if (records.hosts.some(({ state }) => state !== "answered")) process.exitCode = exitStatuses.timeout.status;
     return;
   }
-  const read = () => client.call("GET /v1/flows", { ends: [...ends] });
-  const text = (view: FlowsView) => flowsText(view, ends);
-  if (!follow) return print({ json }, await read(), text);
+  const read = () => client.call("GET /v1/flows", selection);
+  if (follow) return followFlows(read, selection, json);
+  print({ json }, await read(), (view) => flowsText(view, selection));
+}
+
+/** Prints the flows so far, oldest first, and then each flow again whenever its client has sent more. */
+async function followFlows(read: () => Promise<FlowsView>, selection: Selection, json: boolean): Promise<void> {
+  let before = new Map<string, FlowView>();
+  let losses: readonly string[] = [];
+  /** The widest cell of each column so far. Columns only grow, so that later rows line up with earlier ones. */
+  let widest: readonly string[] | undefined;
+  const textOf = (news: readonly FlowView[]) => {
+    const rows = [...(widest === undefined ? [headOf(selection)] : []), ...news.map((flow) => rowOf(flow, selection))];
+    for (const { cells } of rows)
+      widest = cells.map((cell, at) => ((widest?.[at]?.length ?? 0) > cell.length ? (widest?.[at] as string) : cell));
+    return linesOf([{ cells: widest ?? [], remedies: [] }, ...rows])
+      .slice(1)
+      .join("\n");
+  };
   while (process.stdout.writable) {
-    printNext({ json }, await read(), text);
+    const view = await read();
+    const news = view.flows.filter((flow) => hasGrown(before.get(keyOf(flow)), flow));
+    printNext(
+      { json },
+      news.toSorted((a, b) => b.lastMs - a.lastMs),
+      textOf,
+    );
+    before = new Map(view.flows.map((flow) => [keyOf(flow), flow]));
+    const lost = lossLines(view, selection);
+    if (lost.length > losses.length) for (const line of lost) note(line);
+    losses = lost;
     await sleep(everyMs);
   }
 }
 
-/**
- * @example
- * FROM  TO  PORT      SENT    RETURNED  LAST  VERDICT
- * web   db  tcp/5432  1.2MiB  34.5MiB   3s    allowed by default/db
- */
-function flowsText({ flows: all, omitted, missed, countedMs }: FlowsView, ends: readonly string[]): string {
-  const isJudged = all.some(({ verdict, policies }) => verdict !== "allowed" || policies.length > 0);
-  const rows = all.map((flow) => [
-    endText(flow.from),
-    endText(flow.to),
-    serviceText(flow),
-    bytes(flow.bytesOut),
-    bytes(flow.bytesIn),
-    duration(flow.lastMs),
-    ...(isJudged ? [verdictText(flow)] : []),
-  ]);
-  const head = ["FROM", "TO", "PORT", "SENT", "RETURNED", "LAST", ...(isJudged ? ["VERDICT"] : [])];
-  const isWholeHour = countedMs >= hourMs;
-  const period = isWholeHour ? "in the last hour" : `since the router began to count ${duration(countedMs)} ago`;
-  const none = `this host's containers had no connections${soughtText(ends)} ${period}`;
-  const lines = [rows.length === 0 ? none : table([head, ...rows])];
-  if (rows.length > 0 && !isWholeHour) lines.push(`these are the connections ${period}`);
-  const remedy = ends.length === 0 ? ". For those of one container: weave flows NAME" : "";
-  if (omitted > 0) lines.push(`${omitted} more with less traffic are not shown${remedy}`);
-  if (missed > 0) lines.push(`${missed} packets were not counted, because there were too many connections`);
-  return lines.join("\n");
+/** The packet count also falls, when old traffic expires, so a younger last packet counts as growth too. */
+function hasGrown(before: FlowView | undefined, flow: FlowView): boolean {
+  return before === undefined || flow.packetsOut > before.packetsOut || flow.lastMs < before.lastMs;
 }
 
-/**
- * @example
- * FROM  TO  PORT      ANSWERED  FIRST  LAST  VERDICT
- * web   db  tcp/5432  yes       6d     3s    allowed by default/db
- */
-function weekText({ hosts }: FlowRecordsView, ends: readonly string[]): string {
-  const recorded = hosts.flatMap((host) => host.flows).toSorted((a, b) => a.lastMs - b.lastMs);
-  // Merge duplicates, because the client's host and the server's host both record a connection.
-  const same = Map.groupBy(recorded, ({ from, to, protocol, port, verdict }) =>
-    JSON.stringify([from.host, nameOf(from), to.host, nameOf(to), protocol, port, verdict === "denied"]),
-  );
-  // Containers on different hosts may have the same name.
-  const hostNames = new Map(hosts.length > 1 ? hosts.map(({ id, name }) => [id, name || id]) : []);
-  const placed = (end: FlowEndView) =>
-    endText(end, end.type === "container" && end.host !== null ? hostNames.get(end.host) : undefined);
-  const rows = Array.from(same.values(), (copies) => {
-    const latest = copies[0] as RecordedFlowView;
-    const judged = copies.find(({ verdict }) => verdict !== "unknown") ?? latest;
-    const answered = copies.some((flow) => flow.answered) ? "yes" : "no";
-    const ages = [maxOf(copies.map(({ firstMs }) => firstMs)), latest.lastMs].map((ms) => duration(ms));
-    return [placed(latest.from), placed(latest.to), serviceText(latest), answered, ...ages, verdictText(judged)];
-  });
-  const head = ["FROM", "TO", "PORT", "ANSWERED", "FIRST", "LAST", "VERDICT"];
-  const list = rows.length === 0 ? `no connections${soughtText(ends)} are recorded` : table([head, ...rows]);
-  return [list, ...watchedLines(hosts), ...gapLines(hosts)].join("\n");
-}
-
-function soughtText(ends: readonly string[]): string {
-  return ends.length === 0 ? "" : ` that match ${ends.map((end) => `"${end}"`).join(" or ")}`;
-}
-
-/** @example "denied by shop/db (policy_ingress)" */
-function verdictText({ verdict, reason, policies }: RecordedFlowView): string {
-  const by = reason === "egress_label" ? ["weave.egress"] : policies;
-  const rules = by.length === 0 || verdict === "unknown" ? "" : ` by ${by.join(", ")}`;
-  return `${verdict}${rules}${reason === undefined ? "" : ` (${reason})`}`;
-}
-
-/** @example "shop-web-1 (office, service web)" */
-function endText(end: FlowEndView, host?: string): string {
-  const notes = [host ?? [], end.services?.map((service) => `service ${service}`) ?? []].flat();
-  return notes.length === 0 ? nameOf(end) : `${nameOf(end)} (${notes.join(", ")})`;
-}
-
-function nameOf({ address, name }: FlowEndView): string {
-  return name ?? address ?? "(visitors)";
+/** Identifies a row over time. All addresses of a DNS name share one row. */
+function keyOf({ from, to, protocol, port, verdict, reason, policies }: FlowView): string {
+  const addresses = to.type === "name" || from.address === null ? [] : [from.address, to.address];
+  return JSON.stringify([from.name, to.name, addresses, protocol, port, verdict === "denied" && reason, policies]);
 }

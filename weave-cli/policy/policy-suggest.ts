@@ -15,7 +15,7 @@ import { planEdit } from "./policy-plan.ts";
 const itemsShown = 10;
 
 const labelRemedy =
-  "Give each one a label that names its service, such as --label app=NAME, and run this command again. Policies cannot select weave.service or weave.name.";
+  "Give each one a label that names its service, such as --label app=NAME, and run this command again. Policies cannot select weave.service or weave.name. For an allowlist, which needs no such label, run weave egress suggest CONTAINER.";
 
 /**
  * Why a flow gets no rule. The reasons that break a working connection come first, so that the flows of a port scan

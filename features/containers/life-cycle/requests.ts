@@ -95,6 +95,7 @@ export interface Observed
       | "ownNetworks"
       | "resolvers"
       | "dnsServers"
+      | "resolvConf"
       | "published"
       | "networkStack"
       | "shared"

@@ -8,6 +8,7 @@ export const noPaths = { datapathSocket: "", resolved: "" };
 /** The hooks of a server without allowlists, policies or clusters. */
 export const noHooks: QueryHooks = {
   screen: () => ({ permits: () => true, mayForward: () => true, isUnattributable: () => false }),
+  resolved() {},
   resolvers: () => new Map(),
   services: () => undefined,
   awaitAllowlist: () => undefined,

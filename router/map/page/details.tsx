@@ -171,13 +171,12 @@ function AboutFoldedLink({ link: { flows } }: { readonly link: Link }) {
   );
 }
 
-function Verdict({ flow: { from, to, protocol, verdict, reason, policies } }: { readonly flow: MapFlowView }) {
+function Verdict({ flow: { from, verdict, reason, policies } }: { readonly flow: MapFlowView }) {
   if (reason === "egress_label")
     return (
       <p class="verdict denied">
-        <b>Denied by the label weave.egress</b>
-        To allow it, add {protocol === "any" ? "the names from weave flows" : <code>{to.name ?? to.address}</code>} to
-        that label of {from.name}, and create the container again.
+        <b>Denied by an allowlist (weave.egress)</b>
+        For the command that allows it, run <code>weave flows --denied</code> on the host of {from.name}.
       </p>
     );
   const text = { allowed: "Allowed", denied: "Denied", unknown: "Not known to be allowed" }[verdict];

@@ -71,6 +71,7 @@ export function simulatedPlatform(site: SiteView, router: RouterView): Platform 
       countAttachedPackets: () => 0,
       areBridgedFramesFiltered: async () => true,
       ownAddresses,
+      searchDomainsIn: () => [],
       unixMs,
       readRecordFile: async () => undefined,
       writeRecordFile: nothing,

@@ -3,7 +3,8 @@
 Usage: egress-internet.py FOLDER
 
 Names of example.com and example.org lead by two CNAMEs to an address that changes with each query and has a TTL of 1 second. Other
-names lead to the forbidden server. FOLDER/queries gets each queried name, and FOLDER/forbidden each packet that nothing may send.
+names lead to the forbidden server, except those of .test, which do not exist. deb.example.com has an SRV record for apt, as Debian's
+mirrors do. FOLDER/queries gets each queried name, and FOLDER/forbidden each packet that nothing may send.
 """
 
 import http.server
@@ -51,6 +52,10 @@ def respond(query, room):
     name, kind = ".".join(labels).lower(), struct.unpack_from("!H", query, at + 1)[0]
     print(name, file=queries)
     records = []
+    if name.endswith(".test"):
+        return query[:2] + struct.pack("!5H", 0x8183, 1, 0, 0, 0) + query[12 : at + 5]
+    if (name, kind) == ("_http._tcp.deb.example.com", 33):
+        records = [record(name, 33, struct.pack("!3H", 0, 0, 80) + encoded("mirror.example.org"))]
     if kind in (1, 28):
         chain = [name, "edge.example.net", "node.edge.example.net"]
         records = [record(alias, 5, encoded(target)) for alias, target in zip(chain, chain[1:])]

@@ -1,0 +1,42 @@
+/**
+ * Says what a user can do about a flow that allowlists have denied. A flow stores only the list and the entry. Whether
+ * the list still lacks the entry is looked up when the flow is shown, and the command is built by the host that shows it.
+ */
+import { type AllowlistOwner, allowlistName, type MissingEntry } from "../../api/allowlists.ts";
+import type { FlowView, MissingEntryView } from "../../api/mesh-map.ts";
+import { type AppliedAllowlist, allowCommand, covers, parseEntry } from "../containers/allowlist.ts";
+
+type Denied = Pick<FlowView, "missing">;
+
+/** Whether the item is safe to put into a command. Containers choose their queries, and other hosts their records. */
+export function isValidMissing({ name, entry }: MissingEntry): boolean {
+  // This is Docker's and podman's rule for the names of containers and of networks.
+  return /^[A-Za-z0-9][\w.-]*$/.test(name) && parseEntry(entry) !== undefined;
+}
+
+/** Returns the fields of a flow's verdict for the entries that its lists lack. */
+export function verdictLacking(entries: readonly MissingEntry[]): Pick<FlowView, "missing" | "remedy"> {
+  if (!entries.every(isValidMissing)) return { remedy: "No allowlist entry can name this destination" };
+  return { missing: entries.map((entry) => ({ ...entry, state: "missing" })) };
+}
+
+/** Returns a function that updates a flow's `state` fields. `lists` are all present lists of the flow's host. */
+export function stateUpdater(lists: readonly AppliedAllowlist[]): <Flow extends Denied>(flow: Flow) => Flow {
+  const keyOf = (list: AllowlistOwner) => `${list.scope} ${allowlistName(list)}`;
+  const byOwner = new Map(lists.map((list) => [keyOf(list), list]));
+  const stateOf = (missing: MissingEntry): MissingEntryView["state"] => {
+    const list = byOwner.get(keyOf(missing));
+    const wanted = parseEntry(missing.entry);
+    if (list === undefined) return "gone";
+    return wanted && list.entries.some((entry) => covers(entry, wanted)) ? "added" : "missing";
+  };
+  return (flow) =>
+    flow.missing ? { ...flow, missing: flow.missing.map((item) => ({ ...item, state: stateOf(item) })) } : flow;
+}
+
+/** Adds the command for each entry that is still missing. */
+export function withCommands<Flow extends Denied>(flow: Flow): Flow {
+  const withCommand = (item: MissingEntryView) =>
+    item.state === "missing" ? { ...item, command: allowCommand(item, item.entry) } : item;
+  return flow.missing ? { ...flow, missing: flow.missing.map(withCommand) } : flow;
+}

@@ -1,0 +1,111 @@
+/** Suggests the allowlists of one container from its host's record (README.md#allowlists-for-one-container). Pure. */
+import type { AllowlistOwner } from "../../api/allowlists.ts";
+import type { FlowRecordView, RecordedFlowView } from "../../api/mesh-map.ts";
+import type { AllowlistSuggestionView, SuggestedListView } from "../../api/policy-suggestion.ts";
+import {
+  type AllowlistEntry,
+  type AppliedAllowlist,
+  covers,
+  formatEntry,
+  parseEntry,
+} from "../containers/allowlist.ts";
+import { resolverPort } from "../policy/compiler/frame.ts";
+import { type Connection, connectionsIn, type End, lookupsIn, type Mesh, serviceOf } from "./connections.ts";
+import { entriesOf, type Naming, unlistedNames } from "./egress-label.ts";
+import { peerOf } from "./peers.ts";
+import { clusterOf, type Workload } from "./services.ts";
+import { isResolverQuery } from "./suggestion.ts";
+
+type Addition = SuggestedListView["added"][number];
+type Omission = AllowlistSuggestionView["omitted"][number];
+
+/**
+ * Returns each of the container's lists plus what it has denied. If it has none, returns a list of what it has used.
+ * @param record only the flows that the container has opened
+ */
+export function allowlistSuggestionOf(
+  record: FlowRecordView,
+  lists: readonly AppliedAllowlist[],
+  mesh: Mesh,
+): Pick<AllowlistSuggestionView, "lists" | "omitted"> {
+  const omitted = new Map<string, Omission>();
+  const omit = (
+    { to, protocol, port }: Pick<Connection | RecordedFlowView, "to" | "protocol" | "port">,
+    reason: Omission["reason"],
+  ) => {
+    const peer = to.name ?? to.address ?? "";
+    omitted.set(`${peer} ${protocol} ${port}`, { peer, protocol, port, reason });
+    return [];
+  };
+  const deniedBy = (list: AllowlistOwner | undefined) =>
+    record.flows.flatMap((flow): readonly Addition[] => {
+      if (flow.reason !== "egress_label") return [];
+      if (flow.missing === undefined) return omit(flow, "no-entry");
+      const own = flow.missing.filter(
+        ({ scope, name }) => !list || (scope === list.scope && (scope === "container" || name === list.name)),
+      );
+      if (own.length > 0 && flow.port === resolverPort) return omit(flow, "dns-server");
+      return own.map(({ entry }) => ({ entry, reason: "denied" }));
+    });
+  const suggested =
+    lists.length > 0
+      ? lists.map((list) => extended(list, deniedBy(list)))
+      : [extended(undefined, [...usedBy(record, mesh, omit), ...deniedBy(undefined)])];
+  return { lists: suggested, omitted: [...omitted.values()] };
+}
+
+/** Returns the entries for the connections that were not denied, and for the names that were only resolved. */
+function usedBy(
+  record: FlowRecordView,
+  mesh: Mesh,
+  omit: (connection: Connection, reason: Omission["reason"]) => readonly never[],
+): readonly Addition[] {
+  const naming = { resolved: new Set(lookupsIn([record], mesh).map(({ name }) => name)), domain: mesh.domain };
+  const connections = connectionsIn([record], mesh);
+  const connected = connections.flatMap((connection) => {
+    if (connection.outcome === "denied" || isResolverQuery(connection)) return [];
+    if (connection.port === resolverPort) return omit(connection, "dns-server");
+    // A resolved name gets an entry below, whether its server has answered or not.
+    if (connection.outcome === "unanswered")
+      return naming.resolved.has(connection.to.name ?? "") ? [] : omit(connection, "unanswered");
+    const entries = entriesFor(connection, mesh, naming);
+    return entries.length > 0 ? entries : omit(connection, "no-entry");
+  });
+  const dnsServers = new Set(connections.flatMap(({ to, port }) => (port === resolverPort ? to.name : [])));
+  const resolved = unlistedNames(connected, naming).filter((name) => !dnsServers.has(name));
+  return [
+    ...connected.map((entry) => ({ entry, reason: "connected" as const })),
+    ...resolved.map((entry) => ({ entry, reason: "resolved" as const })),
+  ];
+}
+
+function entriesFor(connection: Connection, mesh: Mesh, naming: Naming): readonly string[] {
+  const { from, to } = connection;
+  // An entry names a container by its DNS names, so unlike a policy's peer it needs no labels.
+  const alone = (end: End): Workload => {
+    const running = mesh.running.find(({ host, name }) => host === end.host && name === end.name);
+    return { cluster: clusterOf(end), namespace: "", name: end.name ?? "", selector: {}, members: [running ?? end] };
+  };
+  const peer = peerOf({ subject: alone(from), own: from, remote: to, workload: alone(to), mesh });
+  return "reason" in peer ? [] : entriesOf({ peer, services: [serviceOf(connection) ?? []].flat() }, naming);
+}
+
+/** Appends the wanted entries that the list does not cover yet, in a stable order. */
+function extended(list: AppliedAllowlist | undefined, wanted: readonly Addition[]): SuggestedListView {
+  const present = list?.entries ?? [];
+  const reasons = ["connected", "resolved", "denied"];
+  const sorted = wanted.toSorted(
+    (a, b) => reasons.indexOf(a.reason) - reasons.indexOf(b.reason) || (a.entry < b.entry ? -1 : 1),
+  );
+  const added = new Map<string, Addition>();
+  for (const addition of sorted) {
+    const entry = parseEntry(addition.entry) as AllowlistEntry;
+    if (!added.has(addition.entry) && !present.some((wider) => covers(wider, entry)))
+      added.set(addition.entry, addition);
+  }
+  return {
+    list: list === undefined ? null : { scope: list.scope, name: list.name },
+    entries: [...present.map(formatEntry), ...added.keys()],
+    added: [...added.values()],
+  };
+}

@@ -1,0 +1,43 @@
+/** `weave egress suggest`: standard output has only the lists, so that a script can use one as a label's value. */
+import { allowlistName } from "../../api/allowlists.ts";
+import { WeaveClient } from "../../api/client.ts";
+import type { AllowlistSuggestionView, SuggestedListView } from "../../api/policy-suggestion.ts";
+import { serviceText } from "../diagnosis/flow-records-text.ts";
+import { exitStatuses } from "../exit-code.ts";
+import { note, type OutputOptions, print, printLines } from "../output.ts";
+import { table } from "../render.ts";
+
+const additions = { connected: "connected", resolved: "resolved, but not connected to", denied: "denied" } as const;
+
+const omissions = {
+  unanswered: "the server never accepted or answered it",
+  "dns-server": "another DNS server would let the container send queries for any name",
+  "no-entry": "no entry can name that destination",
+} as const;
+
+export async function suggest(container: string, options: OutputOptions): Promise<void> {
+  const view = await new WeaveClient().call("GET /v1/allowlists/suggestion", { container });
+  if (options.json) print(options, view, () => "");
+  else printText(container, view);
+  if (view.incomplete.length > 0) process.exitCode = exitStatuses.timeout.status;
+}
+
+function printText(container: string, { lists, omitted, incomplete }: AllowlistSuggestionView): void {
+  for (const line of incomplete) note(`! ${line}`);
+  for (const flow of omitted)
+    note(`! left out ${serviceText(flow)} to ${flow.peer}, because ${omissions[flow.reason]}`);
+  for (const list of lists) {
+    note(headingOf(container, list));
+    const rows = list.added.map(({ entry, reason }) => [entry, additions[reason]]);
+    if (rows.length > 0) note(table(rows, "  "));
+    printLines(list.entries.join(","));
+  }
+}
+
+function headingOf(container: string, { list, added }: SuggestedListView): string {
+  if (list === null)
+    return added.length > 0
+      ? `this list allows what ${container} used:`
+      : `${container} used nothing, so its list is empty:`;
+  return `the list of ${allowlistName(list)}, ${added.length > 0 ? "plus what it denied" : "which lacks nothing that was tried"}:`;
+}

@@ -1,0 +1,156 @@
+/** Flows as text, for `weave flows`. Pure. */
+import { allowlistName } from "../../api/allowlists.ts";
+import type { FlowEndView, FlowRecordsView, FlowsView, FlowView, RecordedFlowView } from "../../api/mesh-map.ts";
+import { maxOf } from "../../base/lists.ts";
+import { bytes, duration, table } from "../render.ts";
+import { gapLines, serviceText, watchedLines } from "./flow-records-text.ts";
+
+/** What the user has asked for. */
+export interface Selection {
+  readonly ends: readonly string[];
+  readonly denied: boolean;
+}
+
+/** A row of a table, and the lines below it. */
+export interface Row {
+  readonly cells: readonly string[];
+  readonly remedies: readonly string[];
+}
+
+const hourMs = 3_600_000;
+
+/**
+ * @example
+ * FROM  TO  PORT      SENT    RETURNED  LAST  VERDICT
+ * web   db  tcp/5432  1.2MiB  34.5MiB   3s    allowed by default/db
+ */
+export function flowsText(view: FlowsView, selection: Selection): string {
+  const { flows, countedMs } = view;
+  const isJudged = flows.some(({ verdict, policies }) => verdict !== "allowed" || policies.length > 0);
+  const rows = [headOf(selection), ...flows.map((flow) => rowOf(flow, selection))];
+  const shown = isJudged ? rows : rows.map((row) => ({ ...row, cells: row.cells.slice(0, -1) }));
+  const isWholeHour = countedMs >= hourMs;
+  const period = isWholeHour ? "in the last hour" : `since the router began to count ${duration(countedMs)} ago`;
+  const none = `this host's containers had no ${soughtText(selection)} ${period}`;
+  return [
+    ...(flows.length === 0 ? [none] : linesOf(shown)),
+    ...(flows.length > 0 && !isWholeHour ? [`these are the ${soughtText({ ...selection, ends: [] })} ${period}`] : []),
+    ...lossLines(view, selection),
+    ...hintLines(flows, selection),
+  ].join("\n");
+}
+
+export function headOf({ denied }: Selection): Row {
+  return { cells: ["FROM", "TO", "PORT", ...(denied ? [] : ["SENT", "RETURNED"]), "LAST", "VERDICT"], remedies: [] };
+}
+
+export function rowOf(flow: FlowView, { denied }: Selection): Row {
+  const traffic = denied ? [] : [bytes(flow.bytesOut), bytes(flow.bytesIn)];
+  const ends = [endText(flow.from), endText(flow.to)];
+  return {
+    cells: [...ends, serviceText(flow), ...traffic, duration(flow.lastMs), verdictText(flow)],
+    remedies: denied ? remediesOf(flow) : [],
+  };
+}
+
+/** Aligns the rows, and indents each remedy on a line of its own, so that a command is easy to copy. */
+export function linesOf(rows: readonly Row[]): readonly string[] {
+  const aligned = table(rows.map(({ cells }) => cells)).split("\n");
+  return rows.flatMap(({ remedies }, at) => [aligned[at] as string, ...remedies.map((remedy) => `  ${remedy}`)]);
+}
+
+/** Says which flows the view lacks. */
+export function lossLines({ omitted, missed }: FlowsView, { ends, denied }: Selection): readonly string[] {
+  const which = denied ? "older ones" : "more with less traffic";
+  const remedy = ends.length === 0 ? ". For those of one container: weave flows NAME" : "";
+  return [
+    ...(omitted > 0 ? [`${omitted} ${which} are not shown${remedy}`] : []),
+    ...(missed > 0 ? [`${missed} packets were not counted, because there were too many connections`] : []),
+  ];
+}
+
+/**
+ * @example
+ * FROM  TO  PORT      ANSWERED  FIRST  LAST  VERDICT
+ * web   db  tcp/5432  yes       6d     3s    allowed by default/db
+ */
+export function weekText({ hosts }: FlowRecordsView, selection: Selection): string {
+  const recorded = withoutUsedNames(hosts.flatMap((host) => host.flows)).toSorted((a, b) => a.lastMs - b.lastMs);
+  // Merge duplicates, because the client's host and the server's host both record a connection.
+  const same = Map.groupBy(recorded, ({ from, to, protocol, port, verdict }) =>
+    JSON.stringify([from.host, nameOf(from), to.host, nameOf(to), protocol, port, verdict === "denied"]),
+  );
+  // Containers on different hosts may have the same name.
+  const hostNames = new Map(hosts.length > 1 ? hosts.map(({ id, name }) => [id, name || id]) : []);
+  const placed = (end: FlowEndView) =>
+    endText(end, end.type === "container" && end.host !== null ? hostNames.get(end.host) : undefined);
+  const reporters = new Map(hosts.slice(1).flatMap(({ id, name, flows }) => flows.map((flow) => [flow, name || id])));
+  const rows = Array.from(same.values(), (copies) => {
+    const latest = copies[0] as RecordedFlowView;
+    const judged = copies.find(({ verdict }) => verdict !== "unknown") ?? latest;
+    const answered = copies.some((flow) => flow.answered) ? "yes" : "no";
+    const ages = [maxOf(copies.map(({ firstMs }) => firstMs)), latest.lastMs].map((ms) => duration(ms));
+    return {
+      cells: [placed(latest.from), placed(latest.to), serviceText(latest), answered, ...ages, verdictText(judged)],
+      remedies: selection.denied ? remediesOf(judged, reporters.get(judged)) : [],
+    };
+  });
+  const head = { cells: ["FROM", "TO", "PORT", "ANSWERED", "FIRST", "LAST", "VERDICT"], remedies: [] };
+  const list = rows.length === 0 ? [`no ${soughtText(selection)} are recorded`] : linesOf([head, ...rows]);
+  return [...list, ...watchedLines(hosts), ...gapLines(hosts), ...hintLines(recorded, selection)].join("\n");
+}
+
+/** Leaves out the query for a name to which its client has connected, because that connection's row says more. */
+function withoutUsedNames(flows: readonly RecordedFlowView[]): readonly RecordedFlowView[] {
+  const pairsOf = ({ from, to }: RecordedFlowView) =>
+    [to.name, ...(to.services ?? [])].map((name) => JSON.stringify([from.host, from.name, name]));
+  const used = new Set(flows.filter(({ protocol }) => protocol !== "dns").flatMap(pairsOf));
+  return flows.filter(
+    (flow) => flow.protocol !== "dns" || flow.verdict === "denied" || !pairsOf(flow).some((pair) => used.has(pair)),
+  );
+}
+
+/**
+ * Returns what would allow a denied flow.
+ * @param otherHost the name of the host that recorded the flow, unless that is this host
+ */
+function remediesOf({ missing = [], remedy }: RecordedFlowView, otherHost?: string): readonly string[] {
+  // The prefix also keeps a pasted line from changing a container of the same name on this host.
+  const place = otherHost === undefined ? "" : `on ${otherHost}: `;
+  if (missing.length === 0) return remedy === undefined ? [] : [place + remedy];
+  return missing.map((item) => {
+    const { scope, entry, state, command } = item;
+    if (command !== undefined) return scope === "mesh" ? command : place + command;
+    if (state === "added") return `the list of ${allowlistName(item)} allows ${entry} now`;
+    if (scope === "mesh") return `the list of ${allowlistName(item)} no longer exists`;
+    return `${allowlistName(item)} was removed. When you create it again, add ${entry} to its label weave.egress`;
+  });
+}
+
+function hintLines(flows: readonly RecordedFlowView[], { denied }: Selection): readonly string[] {
+  const lacking = flows.flatMap(({ missing = [] }) => missing.filter(({ state }) => state === "missing"));
+  if (!denied) return lacking.length > 0 ? ["to see how to allow a denied connection, add --denied"] : [];
+  return lacking.some(({ scope }) => scope === "mesh") ? ["run the commands with --mesh on an admin"] : [];
+}
+
+function soughtText({ ends, denied }: Selection): string {
+  const matching = ends.length === 0 ? "" : ` that match ${ends.map((end) => `"${end}"`).join(" or ")}`;
+  return `${denied ? "denied " : ""}connections${matching}`;
+}
+
+/** @example "denied by shop/db (policy_ingress)" */
+function verdictText({ verdict, reason, policies }: RecordedFlowView): string {
+  const by = reason === "egress_label" ? ["weave.egress"] : policies;
+  const rules = by.length === 0 || verdict === "unknown" ? "" : ` by ${by.join(", ")}`;
+  return `${verdict}${rules}${reason === undefined ? "" : ` (${reason})`}`;
+}
+
+/** @example "shop-web-1 (office, service web)" */
+function endText(end: FlowEndView, host?: string): string {
+  const notes = [host ?? [], end.services?.map((service) => `service ${service}`) ?? []].flat();
+  return notes.length === 0 ? nameOf(end) : `${nameOf(end)} (${notes.join(", ")})`;
+}
+
+function nameOf({ address, name }: FlowEndView): string {
+  return name ?? address ?? "(visitors)";
+}
