@@ -22,6 +22,7 @@ const rowsAt = async (host: string, text = "") =>
   rowsOf((await recordsAt(host))[0]).filter((row) => row.includes(text));
 const fileOf = async (host: string) =>
   `${(await lab.client(host).call("GET /v1/status")).router.stateDirectory}/flows.jsonl`;
+const resolvedWeb = "container h1c1 -> name web dns/null answered";
 const runWeb = () => sh("h1", "docker run -d --name web --network weave --label app=web -p 8000:80 nginx");
 
 beforeAll(async () => {
@@ -31,7 +32,7 @@ beforeAll(async () => {
   await run("ip", ["route", "add", "local", "198.18.0.0/15", "dev", "lo"], { netns: site.netns() });
 });
 
-test("doctor, trace and queries to weave's DNS are not flows on either host, but a container that imitates a probe is", async () => {
+test("doctor, trace and the packets of DNS queries are not flows on either host, but a container that imitates a probe is", async () => {
   await lab.start("h2c1", "sh", "-c", "echo listening; exec busybox httpd -f -p 80").printed("listening");
   const [client, server] = [lab.address("h1c1"), lab.address("h2c1")];
   await soon(() => lab.says("h1", `weave trace ${client} ${server}`)).toMatch(/: reachable/);
@@ -46,7 +47,7 @@ test("doctor, trace and queries to weave's DNS are not flows on either host, but
   await sh("h1", `weave trace ${client} ${server}:80`);
   await sh("h1c1", `echo request | busybox nc ${server} 80`);
   const real = ["container h1c1 -> container h2c1 tcp/80 answered", "container h1c1 -> container h2c1 tcp/9 tried"];
-  expect((await recordsAt("h1", "all")).map(rowsOf)).toEqual([real, real]);
+  expect((await recordsAt("h1", "all")).map(rowsOf)).toEqual([[...real, resolvedWeb], real]);
 });
 
 test("only an admin gets another host's record", async () => {
@@ -73,6 +74,7 @@ for at in range(${count}):
   await visit(8_000, 20_000);
   await sh("h1", `docker exec web wget -qO- ${machine}:6783`);
   expect(await rowsAt("h1", "web")).toEqual([
+    resolvedWeb,
     `container web -> route ${machine} tcp/6783 answered`,
     // Docker's port leads to another address of the container than weave's, and policies may judge the two differently.
     "internet null -> container web tcp/80 answered",
@@ -103,7 +105,9 @@ test("two names of one address are both recorded, and the queries of Docker's re
   await sh("h1", "docker exec web sh -c 'wget -qO- a.example.org. && wget -qO- b.example.org.'");
   await server.stop();
   expect(await rowsAt("h1", "example.org")).toEqual(
-    ["a", "b"].map((name) => `container web -> name ${name}.example.org tcp/80 answered`),
+    ["a", "b"].flatMap((name) =>
+      ["dns/null", "tcp/80"].map((service) => `container web -> name ${name}.example.org ${service} answered`),
+    ),
   );
   expect(await rowsAt("h1", "/53 ")).toEqual([]);
 });
