@@ -102,6 +102,8 @@ export interface Configuration {
   readonly exposures: readonly Exposure[];
   /** The networks of the host `confinable`, if it is confined. */
   readonly confinement?: readonly Network[];
+  /** The entries of the mesh-wide allowlist of the network `back`, if it has one. */
+  readonly meshList?: readonly string[];
   readonly routes: readonly Route[];
   readonly publications: readonly Publication[];
 }
@@ -179,6 +181,33 @@ export function drawConfiguration(draw: Draw, enabled: ReadonlySet<Feature>): Co
     routes: enabled.has("route") ? draw.subset(routes, 0.7) : [],
     publications,
   };
+}
+
+/**
+ * Gives the network `back` a mesh-wide allowlist, and puts `job` on it beside `web`. The boxes leave the network, because
+ * `weave attach` cannot add a container to a network with a list.
+ */
+export function withMeshList(draw: Draw, configuration: Configuration): Configuration {
+  const networksOf = ({ name, isDocker, networks, routes }: Container): readonly Network[] => {
+    if (!isDocker) return ["weave"];
+    if (name !== "job" || networks.includes("back")) return networks;
+    return routes.length > 0 ? ["weave", "back"] : draw.pick([["back"], ["weave", "back"]]);
+  };
+  const containers = configuration.containers.map((container) => ({ ...container, networks: networksOf(container) }));
+  const publications = configuration.publications.filter(({ container, network }) =>
+    containers.some(({ name, networks }) => name === container && networks.includes(network)),
+  );
+  const meshList = draw.subset(allowlistEntries, draw.pick([0, 0.2, 0.4]));
+  return { ...configuration, containers, publications, meshList };
+}
+
+/** Returns the entries of each allowlist that applies to the container. */
+export function allowlistsOf({ meshList }: Configuration, container: Container | undefined) {
+  return { own: container?.allowlist, ofNetwork: container?.networks.includes("back") ? meshList : undefined };
+}
+
+export function isRestricted(configuration: Configuration, container: Container | undefined): boolean {
+  return Object.values(allowlistsOf(configuration, container)).some((entries) => entries !== undefined);
 }
 
 function drawContainers(draw: Draw, enabled: ReadonlySet<Feature>): readonly Container[] {

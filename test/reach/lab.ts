@@ -15,6 +15,7 @@ import {
   confinable,
   type Host,
   hosts,
+  isRestricted,
   lanGateway,
   lastingContainers,
   meshRange,
@@ -233,6 +234,16 @@ export function reachLab(install?: () => string) {
     undo.push(() => Promise.all(applied.map(remove)));
   }
 
+  async function applyMeshList({ meshList }: Configuration, undo: Undo): Promise<void> {
+    if (meshList === undefined) return;
+    await admin.call("PUT /v1/allowlists/mesh/{network}", { network: "back", entries: meshList });
+    undo.push(async () => {
+      await admin.call("DELETE /v1/allowlists/mesh/{network}", { network: "back" });
+      // A host refuses to attach a box to the network until it knows of the deletion.
+      await lab.settled(...hosts);
+    });
+  }
+
   async function approve({ routes, publications }: Configuration, undo: Undo): Promise<void> {
     for (const { host, network, isApproved, isUseApproved } of routes) {
       const approvals = [
@@ -310,6 +321,7 @@ export function reachLab(install?: () => string) {
         ...containers.map((container) => (undo: Undo) => place(container, undo)),
         ...hosts.map((host) => (undo: Undo) => applyOn(host, configuration, undo)),
         (undo) => applyPolicies(configuration, undo),
+        (undo) => applyMeshList(configuration, undo),
         (undo) => approve(configuration, undo),
       ];
       undoLists = [];
@@ -324,7 +336,9 @@ export function reachLab(install?: () => string) {
       await awaitGateways();
       const layout = await readLayout(configuration);
       // An allowlist permits a name's addresses once the container has looked it up.
-      const clients = containers.filter(({ allowlist, host }) => allowlist && !(confinement && host === confinable));
+      const clients = containers.filter(
+        (container) => isRestricted(configuration, container) && !(confinement && container.host === confinable),
+      );
       await prober.resolve(
         clients.map(({ name }) => name),
         linkLocalAddress,

@@ -8,6 +8,7 @@ import { isPublicAddress } from "../../base/public-address.ts";
 import { overlayBridge } from "../../host/devices/bridge.ts";
 import { egressBridge } from "../../host/devices/network-devices.ts";
 import {
+  allowlistsOf,
   type Configuration,
   confinable,
   type Host,
@@ -62,7 +63,8 @@ export function isForbiddenByPolicy(
 }
 
 /** Whether the client has an allowlist in which no entry can cover the address and port that it dials. */
-export function isForbiddenByAllowlist({ containers }: Configuration, connection: Connection): boolean {
+export function isForbiddenByAllowlist(configuration: Configuration, connection: Connection): boolean {
+  const { containers } = configuration;
   const { from, to, address, port } = connection;
   const client = containers.find(({ name }) => name === from);
   const servers = containers.filter(({ name, isReplica }) => {
@@ -79,7 +81,9 @@ export function isForbiddenByAllowlist({ containers }: Configuration, connection
       servers.some(({ name, isReplica }) => target === name || (isReplica && target === serviceName))
     );
   };
-  return client?.allowlist?.some(mayCover) === false;
+  const { own, ofNetwork } = allowlistsOf(configuration, client);
+  const isNeighbour = "network" in to && to.network === "back" && servers.length > 0;
+  return own?.some(mayCover) === false || (!isNeighbour && ofNetwork?.some(mayCover) === false);
 }
 
 /** Returns the routes that gateways serve, without those that the confinement keeps from the host. */

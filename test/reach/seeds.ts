@@ -8,12 +8,14 @@ import {
   features,
   type Host,
   hosts,
+  isRestricted,
   lanGateway,
   lanSubnet,
   type Network,
   networks,
   type Outsider,
   type Policy,
+  withMeshList,
 } from "./configuration.ts";
 import { drawFrom } from "./draw.ts";
 
@@ -43,12 +45,16 @@ export const pairs = features.flatMap((first, at) => features.slice(at + 1).map(
 /** Any `pairs.length` consecutive seeds cover all pairs. */
 export const pairOf = (seed: number) => pairs[seed % pairs.length] as (typeof pairs)[number];
 
+/** Five has no common factor with the number of pairs, so each pair also meets under a mesh-wide list. */
+const hasMeshList = (seed: number) => seed % 5 === 4;
+
 /** Draws configurations until the seed's pair meets on a path. Each other feature is on in about half of them. */
 export function configurationOf(seed: number): Configuration {
   const draw = drawFrom(seed);
   const pair = pairOf(seed);
   for (;;) {
-    const configuration = drawConfiguration(draw, new Set([...pair, ...draw.subset(features, 0.5)]));
+    const drawn = drawConfiguration(draw, new Set([...pair, ...draw.subset(features, 0.5)]));
+    const configuration = hasMeshList(seed) ? withMeshList(draw, drawn) : drawn;
     const meets = (path: Path) => featuresOn(configuration, path).isSupersetOf(new Set(pair));
     if (pathsOf(configuration).some(meets)) return configuration;
   }
@@ -117,7 +123,7 @@ export function featuresOn(configuration: Configuration, { from, to }: Path): Re
     policy: policies.some(
       (policy) => selects(policy, "egress", client) || servers.some((server) => selects(policy, "ingress", server)),
     ),
-    allowlist: client?.allowlist !== undefined,
+    allowlist: isRestricted(configuration, client),
     network: network === "back" || [client, ...servers].some((container) => container?.networks.join() === "back"),
     exposure: exposures.some(
       (exposure) =>
