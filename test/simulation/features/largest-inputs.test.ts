@@ -216,6 +216,18 @@ const largestOfAdmins: readonly Case[] = [
     ],
     "large",
   ],
+  [
+    "allowlist/NAME",
+    "entries and replaced versions",
+    [
+      {
+        id: hex(0, 16),
+        replaces: times(4_096, (at) => hex(1 + at, 16)),
+        entries: times(256, (at) => `n${at}.example`),
+      },
+    ],
+    `${hex(0, 16)}/ci`,
+  ],
   ["namespace/NAME", "labels", [labels(10_000)], "default"],
   [
     "route/KEY/NAME",
