@@ -6,12 +6,12 @@ import { linesOf, readLines } from "../../features/flows/recorded-lines.ts";
 import { weekText } from "./flows-text.ts";
 
 /** Returns the indented lines for a denial that the host h2 reports with this item. */
-function remediesFor(item: object): readonly string[] {
+function remediesFor(item: object, port: number | null = null): readonly string[] {
   const flow = {
     from: { type: "container", name: "job", address: "10.32.0.1", host: "2" },
     to: { type: "name", name: "example.org", address: null, host: null },
     protocol: "dns",
-    port: null,
+    port,
     firstMs: 0,
     lastMs: 0,
     answered: false,
@@ -42,4 +42,11 @@ test.each([
   [{ name: "--network=ci" }, []],
 ])("another host reports %j", (item, expected) => {
   expect(remediesFor(item)).toEqual(expected);
+});
+
+test("the command for another DNS server comes with a warning", () => {
+  expect(remediesFor({ entry: "192.0.2.53:53" }, 53)).toEqual([
+    expect.stringContaining("can send queries for any name"),
+    "on h2: weave egress add job 192.0.2.53:53",
+  ]);
 });

@@ -2,6 +2,7 @@
 import { allowlistName } from "../../api/allowlists.ts";
 import type { FlowEndView, FlowRecordsView, FlowsView, FlowView, RecordedFlowView } from "../../api/mesh-map.ts";
 import { maxOf } from "../../base/lists.ts";
+import { dnsPort } from "../../host/filter/dns-ports.ts";
 import { bytes, duration, table } from "../render.ts";
 import { gapLines, serviceText, watchedLines } from "./flow-records-text.ts";
 
@@ -114,17 +115,20 @@ function withoutUsedNames(flows: readonly RecordedFlowView[]): readonly Recorded
  * Returns what would allow a denied flow.
  * @param otherHost the name of the host that recorded the flow, unless that is this host
  */
-function remediesOf({ missing = [], remedy }: RecordedFlowView, otherHost?: string): readonly string[] {
+function remediesOf({ missing = [], remedy, port }: RecordedFlowView, otherHost?: string): readonly string[] {
   // The prefix also keeps a pasted line from changing a container of the same name on this host.
   const place = otherHost === undefined ? "" : `on ${otherHost}: `;
   if (missing.length === 0) return remedy === undefined ? [] : [place + remedy];
-  return missing.map((item) => {
+  const isToDnsServer = port === dnsPort && missing.some(({ command }) => command !== undefined);
+  const warning = "warning: with another DNS server, the container can send queries for any name";
+  const lines = missing.map((item) => {
     const { scope, entry, state, command } = item;
     if (command !== undefined) return scope === "mesh" ? command : place + command;
     if (state === "added") return `the list of ${allowlistName(item)} allows ${entry} now`;
     if (scope === "mesh") return `the list of ${allowlistName(item)} no longer exists`;
     return `${allowlistName(item)} was removed. When you create it again, add ${entry} to its label weave.egress`;
   });
+  return isToDnsServer ? [warning, ...lines] : lines;
 }
 
 function hintLines(flows: readonly RecordedFlowView[], { denied }: Selection): readonly string[] {
