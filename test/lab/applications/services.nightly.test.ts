@@ -10,7 +10,7 @@ import { until } from "../support/mesh-lab.ts";
 import { eventually } from "../support/steps.ts";
 import { applicationLab, boot, cutPower, home, hosts, installDocker, internet, office, server } from "./hosts.ts";
 import { archiveCommonImages, archiveServerImages } from "./services/images.ts";
-import { blocksIn, hostOfPrompt, Reader } from "./services/reader.ts";
+import { blocksIn, Reader } from "./services/reader.ts";
 import { type Load, siteAt, startLoad, startProbes } from "./services/visitors.ts";
 
 /** The ports that the server publishes. */
@@ -18,7 +18,9 @@ const [traefik, nginx] = [80, 8080];
 const long = { timeout: 900_000 };
 
 const lab = applicationLab();
-const reader = new Reader(lab);
+const guide = join(import.meta.dirname, "../../../docs/guides/application");
+const hostOfPrompt: Readonly<Record<string, string>> = { vps: server, home, office, laptop: internet };
+const reader = new Reader(lab, { guide, hostOfPrompt });
 const compose = (host: string, words: string) => reader.type(host, `docker compose ${words}`);
 const nameOf = (host: string) => Object.keys(hostOfPrompt).find((name) => hostOfPrompt[name] === host);
 const get = (port: number, path = "/") => reader.type(internet, `curl -fsS -m 5 ${siteAt(port)}${path}`);
@@ -208,7 +210,7 @@ describe("with a single replica", () => {
 });
 
 test("the guide's wrapper lets a server that exits at once stop without a failed request", long, async () => {
-  const [wrapper = ""] = blocksIn("If your server exits at once", "yaml");
+  const [wrapper = ""] = blocksIn(guide, "If your server exits at once", "yaml");
   await writeFile(join(reader.directoryOf(home), "compose.override.yaml"), wrapper);
   await compose(home, "up -d --wait --scale static=4 static");
   const site = await lab.file("static.conf", "server { listen 80; location / { proxy_pass http://static; } }");

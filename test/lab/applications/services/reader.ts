@@ -1,5 +1,5 @@
 /**
- * A reader of docs/guides/application.md, who has a copy of the guide's files on each host.
+ * A reader of a guide, who has a directory for the guide's files on each host.
  *
  * In the guide, `host# command` is a command to type, and it continues on the next line after `&&` or `\`. It must succeed,
  * unless it ends with `# fails`. The lines below a command are its output. A command with output only looks, except for
@@ -12,15 +12,18 @@ import { expect, vi } from "vitest";
 import { blocksOf } from "../../../markdown.ts";
 import type { ContainerLab } from "../../support/container-lab.ts";
 import { type Meanings, notPrinted } from "../../support/shown-output.ts";
-import { home, internet, office, server } from "../hosts.ts";
 
-const guide = join(import.meta.dirname, "../../../../docs/guides/application");
-
-/** The lab's host for each prompt of the guide. */
-export const hostOfPrompt: Readonly<Record<string, string>> = { vps: server, home, office, laptop: internet };
+export interface ReaderOptions {
+  /** The guide's path without `.md`. A directory with this path has the guide's files, if they are not in its text. */
+  readonly guide: string;
+  /** The lab's host for each prompt of the guide. */
+  readonly hostOfPrompt: Readonly<Record<string, string>>;
+  /** A line of the shell that runs before each command. */
+  readonly prelude?: string;
+}
 
 /** Returns the code blocks of a language in the section with this heading, up to the next heading of any level. */
-export function blocksIn(heading: string, language: string): readonly string[] {
+export function blocksIn(guide: string, heading: string, language: string): readonly string[] {
   const sections = readFileSync(`${guide}.md`, "utf8").split(/^##+ /m);
   const blocks = blocksOf(sections.find((section) => section.startsWith(`${heading}\n`)) ?? "");
   const texts = blocks.filter((block) => block.language === language).map(({ text }) => text);
@@ -30,10 +33,12 @@ export function blocksIn(heading: string, language: string): readonly string[] {
 
 export class Reader {
   readonly #lab: ContainerLab;
+  readonly #options: ReaderOptions;
   readonly #meanings: Meanings = new Map();
 
-  constructor(lab: ContainerLab) {
+  constructor(lab: ContainerLab, options: ReaderOptions) {
     this.#lab = lab;
+    this.#options = options;
   }
 
   /** The directory with a host's copy of the guide's files. */
@@ -42,6 +47,7 @@ export class Reader {
   }
 
   async copyFiles(): Promise<void> {
+    const { guide, hostOfPrompt } = this.#options;
     for (const host of Object.values(hostOfPrompt)) await cp(guide, this.directoryOf(host), { recursive: true });
   }
 
@@ -52,7 +58,8 @@ export class Reader {
 
   /** Types the commands of a section, and checks their output. */
   async follow(heading: string): Promise<void> {
-    const steps = blocksIn(heading, "").flatMap((block) => block.split(/^(?=\w+# )/m));
+    const { guide, hostOfPrompt } = this.#options;
+    const steps = blocksIn(guide, heading, "").flatMap((block) => block.split(/^(?=\w+# )/m));
     for (const step of steps) {
       const [, prompt = "", command = "", shown = ""] = /^(\w+)# +((?:.*(?:&&|\\)\n)*.*)\n([\s\S]*)/.exec(step) ?? [];
       const host = hostOfPrompt[prompt] ?? expect.fail(`unknown prompt in: ${step}`);
@@ -72,6 +79,6 @@ export class Reader {
   }
 
   #inDirectory(host: string, script: string): string {
-    return `cd ${this.directoryOf(host)}; export no_proxy='*'\n${script}`;
+    return `cd ${this.directoryOf(host)}; export no_proxy='*'\n${this.#options.prelude ?? ""}\n${script}`;
   }
 }
