@@ -89,6 +89,27 @@ test("policies can select the labels of other software, and an image may have th
   expect(await ownLabelsOf(container, async () => foreign)).toEqual({});
 });
 
+test.each([
+  { ofImage: "0.0.0.0/0", given: "example.org", entries: [{ name: "example.org" }] },
+  { ofImage: "0.0.0.0/0", given: "", entries: [] },
+  { ofImage: "", given: "example.org", entries: [{ name: "example.org" }] },
+  { ofImage: "example.org", given: "example.org,", entries: [{ name: "example.org" }] },
+])("weave.egress='$given' replaces the image's '$ofImage'", async ({ ofImage, given, entries }) => {
+  const container = { runtime: "docker", name: "job", image: "saved", labels: { "weave.egress": given } } as const;
+  const own = await ownLabelsOf(container, async () => ({ "weave.egress": ofImage }));
+  expect(settingsOf(own).allowlist).toEqual(entries);
+});
+
+test.each([
+  { labels: { "weave.egress": "0.0.0.0/0" }, refused: "weave.egress" },
+  { labels: { "weave.egress": "", "weave.route": "default" }, refused: "weave.route" },
+  { labels: { "weave.egress": "", "Weave.egress": "0.0.0.0/0" }, refused: "Weave.egress" },
+])("a container that inherits $refused is refused", async ({ labels, refused }) => {
+  const container = { runtime: "docker", name: "job", image: "sly", labels } as const;
+  const ofImage = { ...labels, "weave.egress": "0.0.0.0/0" };
+  await expect(ownLabelsOf(container, async () => ofImage)).rejects.toThrow(`has the label "${refused}"`);
+});
+
 test("weave.egress is rejected where another label or --no-dns would defeat it", () => {
   const start = (labels: Labels, hasDns: boolean) => () => {
     const { allowlist: entries = [], allowed } = settingsOf(labels);

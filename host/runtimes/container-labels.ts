@@ -1,7 +1,7 @@
 /**
  * The labels that a user gave a container of Docker or podman. Both runtimes merge the image's labels into the
  * container's. The author of an image must not choose a container's policies or routes, so those labels are left out,
- * and an image with a label of weave is refused (features/containers/README.md#closed-ports).
+ * and a container that inherits a label of weave is refused (features/containers/README.md#closed-ports).
  */
 import { shown } from "../../base/json/values.ts";
 import { hostError } from "../error.ts";
@@ -48,12 +48,11 @@ export async function ownLabelsOf(
     const text = `${runtime} did not describe the image of ${name}, so its own labels are unknown. If the image was removed, create the container again`;
     throw hostError("HOST_IMAGE_UNKNOWN", text, { container: name, image });
   }
-  // Refuse an image with a `weave.` label, rather than ignore the label. An inherited label cannot be told from an
-  // equal label that the user has set, so the user's would be lost too, such as the namespace that confines the
-  // container.
-  const label = Object.keys(ofImage).find(isWeaveLabel);
+  // A `weave.` label with the image's value may be inherited or the user's own. Ignoring it could drop the label that
+  // confines the container, and obeying it would let the image choose its own allowlist. So refuse the container.
+  const label = Object.keys(ofImage).find((key) => isWeaveLabel(key) && labels[key] === ofImage[key]);
   if (label === undefined) return withoutInherited(labels, ofImage);
-  const text = `the image of ${name} has the label ${shown(label)}, and an image must not choose a container's policies, routes or names. Build the image without labels that start with "${weavePrefix}", and set them with --label`;
+  const text = `the image of ${name} has the label ${shown(label)}, and an image must not choose a container's allowlist, policies, routes or names. Give the container its own value with --label. It must differ from the image's; for a list, a trailing comma is enough. Or build the image without labels that start with "${weavePrefix}"`;
   throw hostError("HOST_IMAGE_REFUSED", text, { container: name, image, label });
 }
 
