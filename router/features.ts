@@ -32,6 +32,7 @@ import { FloatingAddresses } from "../features/containers/floating.ts";
 import { containersHandlers } from "../features/containers/handlers.ts";
 import { HostAllowlists } from "../features/containers/host-allowlists.ts";
 import { HostRecord } from "../features/containers/host-record.ts";
+import { LabelWarnings } from "../features/containers/label-warnings.ts";
 import { overlayOfRouter } from "../features/containers/overlay.ts";
 import { ownerBy, routeOwner } from "../features/containers/owners.ts";
 import { RefusedSenders } from "../features/containers/refused-senders.ts";
@@ -283,12 +284,20 @@ export function featuresOf(
     });
   };
   const overlay = overlayOfRouter({ ...context, containers, exposure, networks, table, ingress, policy, ready });
+  const labelWarnings = new LabelWarnings({
+    ...context,
+    stored,
+    allowlists: containers.allowlists,
+    paths,
+    unixMs: platform.containers.unixMs,
+  });
   const docker = new HostDocker(
     context,
     paths.socket,
     {
       overlay,
       names,
+      labelWarnings,
       needsFirstQueries: (row) => policy.hasDomainNames || services.concerns(row),
       defersStarts: config.defersStarts,
     },
@@ -462,6 +471,7 @@ export function featuresOf(
     hostAddress,
     exposure,
     routes,
+    labelWarnings,
     docker,
     overview,
     flows,
@@ -554,6 +564,7 @@ export function featuresOf(
     publish,
     discovery,
     discoverySockets,
+    labelWarnings,
     docker,
     new HostMulticast({ ...context, networks, platform: platform.multicast }),
     refusedSenders,
@@ -564,7 +575,7 @@ export function featuresOf(
     { name: "containers' API", handlers: containersHandlers({ ...context, containers, dns: names }) },
     { name: "host access API", handlers: hostAccessHandlers({ ...context, containers, exposure, record, dns: names }) },
     cniFeature(overlay, platform.cni),
-    podmanFeature(overlay, names.servedDomain(), platform.podman),
+    podmanFeature(overlay, names.servedDomain(), labelWarnings, platform.podman),
     // This feature writes into containers' namespaces, so it follows all features that declare state there.
     namespaces,
   ];

@@ -154,8 +154,3 @@ export function assertNetworkLabelIsValid(network: string, label: string | undef
   const text = `${egressLabel} has no effect on the network ${network}, which all hosts share. Set it on a separate network, or on each container`;
   throw apiError("API_REQUEST_INVALID", text, { field: egressLabel });
 }
-
-/** Returns the warning of `weave status` about a running container whose label `weave.egress` has no effect. */
-export function unenforcedWarning(name: string): string {
-  return `the container ${name} has the label ${egressLabel}, which has no effect, because the container has no interface of its own on a network with the driver weave. Create it again with --network weave`;
-}

@@ -20,7 +20,6 @@ import type { EgressInterface } from "../../host/containers/attachment.ts";
 import { egressBridge } from "../../host/devices/network-devices.ts";
 import type { DockerApi, Subscription } from "../../host/runtimes/docker.ts";
 import {
-  type InspectedContainer,
   isHealthy,
   type ListedContainer,
   labelsIn,
@@ -38,6 +37,8 @@ import type {
 } from "../containers/container-spec.ts";
 import type { Reported } from "../containers/descriptions.ts";
 import type { HostAllowlists } from "../containers/host-allowlists.ts";
+import type { ExaminedContainer } from "../containers/label-gaps.ts";
+import type { ContainerStart } from "../containers/label-warnings.ts";
 import { sharedDetailsOf } from "../containers/shared-labels.ts";
 import type { FeatureContext } from "../feature.ts";
 import { numberOf } from "../networks/network.ts";
@@ -70,9 +71,17 @@ export interface StartingContainer extends ContainerSpec {
 }
 
 /** A container as it was last inspected. */
-export interface KnownContainer extends InspectedContainer {
+export interface KnownContainer extends ExaminedContainer {
   /** The container's networks whose driver is not weave. */
   readonly ownMemberships: readonly Membership[];
+}
+
+/** Receives the starts of the containers that have a label, on any network. */
+interface StartWatcher {
+  readonly label: string;
+  /** Returns the time after which past starts are wanted too, in milliseconds since the Unix epoch. */
+  sinceMs(): number;
+  started(start: ContainerStart): void;
 }
 
 /**
@@ -92,7 +101,19 @@ const busyMs: Millis = 10_000;
 const slowMs: Millis = 60_000;
 const followed = {
   type: ["container", "network"],
-  event: ["start", "rename", "connect", "disconnect", "create", "destroy", "health_status", "kill", "pause", "unpause"],
+  event: [
+    "start",
+    "die",
+    "rename",
+    "connect",
+    "disconnect",
+    "create",
+    "destroy",
+    "health_status",
+    "kill",
+    "pause",
+    "unpause",
+  ],
 };
 
 /** The key in the store for the version of the last dockerd that answered. */
@@ -123,6 +144,7 @@ export class DockerAdapter implements RuntimeAdapter {
   readonly networkChanges = new Revision();
   readonly #creationWatchers: ((id: string) => void)[] = [];
   readonly #inspectionWatchers: ((container: KnownContainer) => void)[] = [];
+  #startWatcher: StartWatcher | undefined;
   /**
    * Caches the labels of images by image id. The id is a digest that covers the labels, so an entry never becomes
    * stale.
@@ -170,6 +192,11 @@ export class DockerAdapter implements RuntimeAdapter {
     this.#inspectionWatchers.push(inspected);
   }
 
+  /** Sets the only watcher of starts. It also gets those that Docker remembers from before each subscription. */
+  watchStarts(watcher: StartWatcher): void {
+    this.#startWatcher = watcher;
+  }
+
   needsEvents(): boolean {
     return this.isUp || this.#api.find() !== undefined;
   }
@@ -181,19 +208,33 @@ export class DockerAdapter implements RuntimeAdapter {
       this.isUp = false;
       this.#version = undefined;
     });
+    const sinceMs = this.#startWatcher?.sinceMs();
     this.isUp = true;
     this.networks.forget();
     this.starts.advance();
-    for (const event of await this.#pastSignals()) this.#take(event, changed, stopping);
+    for (const event of await this.#pastEvents()) {
+      if (event["Action"] === "kill") this.#take(event, changed, stopping);
+      else this.#noteStart(event, sinceMs);
+    }
     return subscription;
   }
 
-  /** Returns the `kill` events among the last 256 events, which Docker keeps. A restarting router has missed them. */
-  async #pastSignals(): Promise<readonly Fields[]> {
-    const filters = encodeURIComponent(JSON.stringify({ type: ["container"], event: ["kill"] }));
+  /** Returns the signals and starts among the last 256 events, which Docker keeps. A restarting router has missed them. */
+  async #pastEvents(): Promise<readonly Fields[]> {
+    const filters = encodeURIComponent(JSON.stringify({ type: ["container"], event: ["kill", "start"] }));
     const until = (this.#unixMs() / 1_000).toFixed(3);
     const answer = await this.#api.ask(`/events?since=1&until=${until}&filters=${filters}`, { timeoutMs: startingMs });
     return answer?.status === 200 ? answer.text.split("\n").map(parseJson).filter(isFields) : [];
+  }
+
+  /** The attributes of a container's event are its name and its labels. */
+  #noteStart(sent: Fields, sinceMs = 0): void {
+    const { Actor: actor, timeNano } = read(DockerEvent, sent);
+    const watcher = this.#startWatcher;
+    const atMs = timeNano / 1e6;
+    if (watcher === undefined || actor.ID === undefined || atMs <= sinceMs) return;
+    if (watcher.label in actor.Attributes)
+      watcher.started({ id: actor.ID, name: String(actor.Attributes["name"]), atMs });
   }
 
   #isStopping(id: string): boolean {
@@ -208,6 +249,9 @@ export class DockerAdapter implements RuntimeAdapter {
       if (this.#isStopping(actor.ID)) stopping(actor.ID);
       return;
     }
+    if (action === "start") this.#noteStart(sent);
+    // A network's event reports the exit of any other container.
+    if (action === "die" && this.#containers.get(actor.ID ?? "")?.networkHolder === undefined) return;
     const isOfNetwork = type === "network";
     if (isOfNetwork && (action === "create" || action === "destroy")) {
       this.networks.forget();
@@ -251,7 +295,8 @@ export class DockerAdapter implements RuntimeAdapter {
     const container = parseInspected(JSON.parse(answer.text) as SentInspection);
     const networks = await this.networks.including(container.networks.map(({ network }) => network));
     const joined = joinedBy(container, networks);
-    const known = { ...container, ownMemberships: joined.filter(({ on }) => !isWeaves(on)) };
+    const ownMemberships = joined.filter(({ on }) => !isWeaves(on));
+    const known = { ...container, ownMemberships, isOnWeave: container.networks.length > ownMemberships.length };
     this.#containers.set(id, known);
     for (const inspected of this.#inspectionWatchers) inspected(known);
     const { netns, dnsServers, resolvConf, published, networkStack } = container;

@@ -18,7 +18,7 @@ import { formatIpv4 } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
 import { event } from "../../base/machine.ts";
 import { type Sandbox, sandboxOf } from "../../host/containers/attachment.ts";
-import { assertNoOtherNetworks, egressLabel, unenforcedWarning } from "../containers/allowlist.ts";
+import { assertNoOtherNetworks, egressLabel } from "../containers/allowlist.ts";
 import { shutResolver } from "../containers/allowlist-guards.ts";
 import type { Namespace } from "../containers/container-kernel.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
@@ -79,22 +79,6 @@ export class FirstQueries {
     } catch (error) {
       this.#fail(row, error as Error);
     }
-  }
-
-  /**
-   * Warns of running containers whose label `weave.egress` has no effect, or that could unblock Docker's resolver.
-   * O(containers).
-   */
-  warnings(): readonly string[] {
-    return [...this.#adapter.containers.values()].flatMap(
-      ({ name, isRunning, labels, mayChangeRules, ...container }) => {
-        if (!isRunning || labels[egressLabel] === undefined) return [];
-        const isOnWeave = container.networks.length > container.ownMemberships.length;
-        if (!isOnWeave) return unenforcedWarning(name);
-        if (!mayChangeRules) return [];
-        return `the container ${name} has the label ${egressLabel}, but can open Docker's resolver again and send data in DNS queries. Create it without --privileged and without the capability NET_ADMIN`;
-      },
-    );
   }
 
   async #holdStart(row: EndpointRow, key: string, interfaceName: string): Promise<void> {

@@ -12,9 +12,8 @@ import type { Millis } from "../../base/time.ts";
 import { type Attachment, sandboxOf } from "../../host/containers/attachment.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
-import { idOf } from "../containers/endpoint-row.ts";
+import type { LabelWarnings } from "../containers/label-warnings.ts";
 import type { Overlay } from "../containers/overlay.ts";
-import { shareLabel, unsharedWarning } from "../containers/shared-labels.ts";
 import type { MeshNames } from "../dns/mesh-names.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import { DockerAdapter } from "./adapter.ts";
@@ -23,6 +22,7 @@ import { removeDockerDns } from "./docker-dns.ts";
 import { dockerRulesWarning } from "./docker-rules.ts";
 import { HostRedirection } from "./host-redirection.ts";
 import { isWeaves } from "./known-networks.ts";
+import { watchLabels } from "./label-watch.ts";
 import { DockerNetworkKeeper, subnetOfWeave } from "./network-keeper.ts";
 import type { DockerPlatform } from "./platform.ts";
 import { type DockerOverlay, dockerOverlay } from "./plugin.ts";
@@ -76,6 +76,7 @@ export class HostDocker implements Feature {
     parts: {
       readonly overlay: Overlay;
       readonly names: MeshNames;
+      readonly labelWarnings: LabelWarnings;
       readonly needsFirstQueries: (row: EndpointRow) => boolean;
       readonly defersStarts: boolean;
     },
@@ -122,6 +123,7 @@ export class HostDocker implements Feature {
       pauseMs: rulesPauseMs,
     });
     adapter.watchNewNetworks((id) => this.#followNewNetwork(id));
+    watchLabels(adapter, this.#overlay.follower, parts.labelWarnings);
     context.barrier.track(this.#creations);
     this.tasks = [...this.#overlay.follower.tasks, ...(this.#dns ? [this.#dns.redirection.task] : [])];
   }
@@ -171,22 +173,10 @@ export class HostDocker implements Feature {
       adapter.isUp ? adapter.files.warnings() : [],
       follower.warnings(),
       egressPorts.warnings(),
-      this.#overlay.firstQueries.warnings(),
       this.#overlay.deferredStarts.warnings(),
       this.#network.problem ?? [],
       this.#dns?.resolvers.warnings() ?? [],
-      this.#unsharedWarnings(),
     ].flat();
-  }
-
-  /** Warns of running containers that share their labels, but are on none of the mesh's networks. O(containers). */
-  #unsharedWarnings(): readonly string[] {
-    const { adapter, endpoints } = this.#overlay;
-    const attached = new Set(endpoints.all().map(idOf));
-    return [...adapter.containers.values()].flatMap(({ id, name, isRunning, labels, networks, ownMemberships }) => {
-      const isOnWeave = networks.length > ownMemberships.length || attached.has(id);
-      return isRunning && labels[shareLabel] === "true" && !isOnWeave ? unsharedWarning(name) : [];
-    });
   }
 
   /** Removes weave's networks from Docker, for `weave reset`. Call it while the API still answers Docker's calls. */

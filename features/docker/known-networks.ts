@@ -43,6 +43,7 @@ export class KnownNetworks {
   readonly #store: FeatureContext["store"];
   readonly #list: ListNetworks;
   readonly #allowlists: Pick<HostAllowlists, "setNetworks">;
+  readonly #watchers: ((networks: readonly DockerNetwork[]) => void)[] = [];
   /** The latest list of networks from Docker. The request may still be pending. */
   #latest: Promise<readonly DockerNetwork[] | undefined> | undefined;
 
@@ -84,6 +85,11 @@ export class KnownNetworks {
     return networks;
   }
 
+  /** Calls `listed` with the networks of all drivers, whenever Docker has listed them. */
+  watch(listed: (networks: readonly DockerNetwork[]) => void): void {
+    this.#watchers.push(listed);
+  }
+
   /** Clears the cache. Call it after each event about a network, and when events may have been missed. */
   forget(): void {
     this.#latest = undefined;
@@ -98,7 +104,9 @@ export class KnownNetworks {
   /** Lists and stores the networks. Calls are coalesced, so that containers that start together share one request. */
   readonly #readShared = coalesced(async () => {
     const networks = (await this.#list())?.map(parseNetwork);
-    if (networks !== undefined) this.#keep(networks.filter(isWeaves));
+    if (networks === undefined) return undefined;
+    this.#keep(networks.filter(isWeaves));
+    for (const listed of this.#watchers) listed(networks);
     return networks;
   });
 

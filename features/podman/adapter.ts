@@ -24,6 +24,7 @@ import {
   type SentInspection,
 } from "../../host/runtimes/runtime-container.ts";
 import { atMost, coalesced } from "../../host/serialize.ts";
+import { egressLabel } from "../containers/allowlist.ts";
 import type {
   BridgedContainer,
   ContainerSpec,
@@ -32,18 +33,22 @@ import type {
 } from "../containers/container-spec.ts";
 import type { Reported } from "../containers/descriptions.ts";
 import type { HostAllowlists, RuntimeNetwork } from "../containers/host-allowlists.ts";
+import type { ExaminedContainer } from "../containers/label-gaps.ts";
+import type { ContainerStart, StrayNetwork } from "../containers/label-warnings.ts";
 import { sharedDetailsOf, shareLabel } from "../containers/shared-labels.ts";
 import { defaultNetworkName, numberOf } from "../networks/network.ts";
 import { NetworkJson, runtimeNetworkOf } from "./call.ts";
 
 /** One of podman's networks, of any driver. */
 interface KnownNetwork {
+  readonly id: string;
   readonly name: string;
   readonly driver: string;
   /** The number of the mesh's network, if the driver is weave. */
   readonly inMesh: number | undefined;
   readonly isInternal: boolean;
   readonly hasDns: boolean;
+  readonly hasEgressLabel: boolean;
 }
 
 /** A container whose events the adapter follows: it has a health check, is a replica, or holds a pod's namespace. */
@@ -61,9 +66,13 @@ const followed = ["type=container", "event=start", "event=died", "event=health_s
 /** podman's exit status for its own errors. */
 const failed = 125;
 
-/** A line of `podman events --format=json`. In the event of a container's creation, `Attributes` are its labels. */
+/** A line of `podman events --format=json`. In the events of a creation and a start, `Attributes` are the labels. */
 const PodmanEvent = fieldsOf({
   ID: optionalText,
+  Name: optionalText,
+  /** podman 4 dates an event with `Time`, and podman 5 with `timeNano`. */
+  Time: optionalText,
+  timeNano: v.optional(v.number()),
   PodID: optionalText,
   Status: optionalText,
   health_status: optionalText,
@@ -328,6 +337,43 @@ export class PodmanAdapter implements RuntimeAdapter {
     return { labels: labelsIn(attributes as Reported["labels"]), image };
   }
 
+  /**
+   * Reads from podman's log the starts of containers with this label. The list is empty if podman keeps no log.
+   * @param sinceMs in milliseconds since the Unix epoch; only later starts are returned
+   */
+  async startsWithLabel(label: string, sinceMs: number): Promise<readonly ContainerStart[]> {
+    const since = `--since=${new Date(sinceMs).toISOString()}`;
+    const words = ["events", "--stream=false", "--format=json", "--filter=event=start", since];
+    const { stdout } = await this.#podman.run(words, { acceptStatus: [0, failed] });
+    const events = stdout.split("\n").map(parseJson).filter(isFields);
+    return events.flatMap((sent) => {
+      const { ID: id, Name: name = "", Time: time = "", timeNano, Attributes: labels } = read(PodmanEvent, sent);
+      const atMs = timeNano === undefined ? Date.parse(time) : timeNano / 1e6;
+      return id !== undefined && label in labels && atMs > sinceMs ? { id, name, atMs } : [];
+    });
+  }
+
+  /** Lists the networks that have the label `weave.egress` and another driver. */
+  async strayNetworks(): Promise<readonly StrayNetwork[]> {
+    await this.#readNetworks();
+    return [...this.#networks.values()].filter(({ hasEgressLabel, inMesh }) => hasEgressLabel && inMesh === undefined);
+  }
+
+  /** Inspects containers of any network with one run of podman. Containers that have been removed are left out. */
+  async examine(ids: readonly string[]): Promise<readonly ExaminedContainer[]> {
+    if (ids.length === 0) return [];
+    // If a container has been removed, podman prints the others and fails.
+    const words = ["container", "inspect", "--format=json", ...ids];
+    const listed = parseJson((await this.#podman.run(words, { acceptStatus: [0, failed] })).stdout);
+    const containers = (Array.isArray(listed) ? listed : []).map((sent) => parseInspected(sent as SentInspection));
+    const memberships = containers.flatMap(({ networks }) => networks);
+    if (memberships.some(({ network }) => !this.#networks.has(network))) await this.#readNetworks();
+    return containers.map((container) => ({
+      ...container,
+      isOnWeave: container.networks.some(({ network }) => this.#networks.get(network)?.inMesh !== undefined),
+    }));
+  }
+
   /** Reads podman's networks again, and deletes the allowlists of those that are gone. */
   readonly #readNetworks = coalesced(async () => {
     this.#noted.clear();
@@ -354,12 +400,14 @@ function mayChangeHealth({ isRunning, isPaused, pod, health, labels }: Inspected
 }
 
 function parseNetwork(sent: Fields): KnownNetwork {
-  const { name = "", driver = "", options, internal, dns_enabled } = read(NetworkJson, sent);
+  const { id = "", name = "", driver = "", options, internal, dns_enabled, labels } = read(NetworkJson, sent);
   return {
+    id,
     name,
     driver,
     inMesh: driver === "weave" ? numberOf(options.network ?? defaultNetworkName) : undefined,
     isInternal: internal,
     hasDns: dns_enabled,
+    hasEgressLabel: egressLabel in labels,
   };
 }

@@ -19,6 +19,7 @@ import { interfaceTable } from "../containers/allowlist-guards.ts";
 import { type Reported, settingsIn } from "../containers/descriptions.ts";
 import { checkedAddress } from "../containers/dns-name.ts";
 import type { Gateways } from "../containers/dual-address.ts";
+import type { LabelWarnings } from "../containers/label-warnings.ts";
 import type { Joining } from "../containers/life-cycle/requests.ts";
 import type { Overlay } from "../containers/overlay.ts";
 import type { RuntimeFollower } from "../containers/runtime-follower.ts";
@@ -37,9 +38,9 @@ import {
   storedNetwork,
   unsupported,
 } from "./call.ts";
+import { LabelWatch } from "./label-watch.ts";
 import type { PodmanPlatform } from "./platform.ts";
 import { StoppingReplicas } from "./stopping-replicas.ts";
-import { StrayLabels } from "./stray-labels.ts";
 
 interface Parts {
   readonly overlay: Overlay;
@@ -47,11 +48,17 @@ interface Parts {
   readonly domain: string | undefined;
   readonly adapter: PodmanAdapter;
   readonly follower: RuntimeFollower;
+  readonly labelWatch: LabelWatch;
   readonly platform: PodmanPlatform;
 }
 
 /** @param domain the mesh's DNS domain, or undefined if this host has no DNS server */
-export function podmanFeature(overlay: Overlay, domain: string | undefined, platform: PodmanPlatform): Feature {
+export function podmanFeature(
+  overlay: Overlay,
+  domain: string | undefined,
+  labelWarnings: LabelWarnings,
+  platform: PodmanPlatform,
+): Feature {
   const adapter = new PodmanAdapter(platform.program, overlay.containers.allowlists);
   const follower = overlay.containers.follow(adapter, {
     swept: () => {},
@@ -60,8 +67,8 @@ export function podmanFeature(overlay: Overlay, domain: string | undefined, plat
       if (hasDns && resolvConf !== undefined) await platform.restoreNameServer(resolvConf);
     },
   });
-  const parts = { overlay, domain, adapter, follower, platform };
-  const strayLabels = new StrayLabels(platform.program, overlay.endpoints);
+  const labelWatch = new LabelWatch(platform.program, adapter, labelWarnings, platform.unixMs);
+  const parts = { overlay, domain, adapter, follower, labelWatch, platform };
   const stopping = new StoppingReplicas({
     program: platform.program,
     endpoints: overlay.endpoints,
@@ -70,7 +77,7 @@ export function podmanFeature(overlay: Overlay, domain: string | undefined, plat
   });
   return {
     name: "podman",
-    tasks: [...follower.tasks, strayLabels.task],
+    tasks: [...follower.tasks, labelWatch.task],
     handlers: { "POST /v1/netavark": (call, signal) => answerNetavark(parts, call, signal) },
     begin() {
       // Ask podman what happened, because netavark's `teardown` does not say whether a container has stopped, has left
@@ -85,12 +92,7 @@ export function podmanFeature(overlay: Overlay, domain: string | undefined, plat
       stopping.close();
     },
     warningKind: "containers",
-    warnings: () => [
-      ...follower.warnings(),
-      ...adapter.warnings(),
-      ...twoServersWarnings(parts),
-      ...strayLabels.warnings(),
-    ],
+    warnings: () => [...follower.warnings(), ...adapter.warnings(), ...twoServersWarnings(parts)],
   };
 }
 
@@ -128,10 +130,12 @@ async function carryOut(parts: Parts, call: NetavarkRequest, signal: AbortSignal
     case "info":
       return { version, api_version: "1.0.0" };
     case "create":
+      parts.labelWatch.noteCall();
       return create(parts, inputOf(call.input), signal);
     case "setup": {
       const input = inputOf(call.input);
       const setup = setupOf(input);
+      parts.labelWatch.noteCall(setup.owner.container);
       parts.adapter.noteNetwork(read(optionalObject, input["network"]));
       return setUp(parts, setup, await parts.platform.namespaceOf(call), signal);
     }

@@ -7,6 +7,13 @@ export interface PodmanPlatform {
   readonly program: PodmanProgram;
   readonly namespaceOf: typeof namespaceOf;
   readonly restoreNameServer: typeof restoreNameServer;
+  /** The wall clock, in milliseconds since the Unix epoch. */
+  readonly unixMs: () => number;
 }
 
-export const realPodmanPlatform: PodmanPlatform = { program: podmanProgram, namespaceOf, restoreNameServer };
+export const realPodmanPlatform: PodmanPlatform = {
+  program: podmanProgram,
+  namespaceOf,
+  restoreNameServer,
+  unixMs: () => Date.now(),
+};

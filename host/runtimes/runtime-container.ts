@@ -1,6 +1,7 @@
 /** Parses the JSON in which Docker and podman describe a container. podman's `inspect` follows Docker's format. */
 import type { ContainerInfo, ContainerInspectInfo, EndpointSettings } from "dockerode";
 import { netnsOfProcess } from "../netns.ts";
+import { type ProxySetting, proxiesIn } from "./proxy-settings.ts";
 
 /**
  * An API type as the runtimes really send it, with every field optional and nullable. Go writes `null` for an empty
@@ -74,6 +75,11 @@ export interface InspectedContainer extends ListedContainer {
   /** The container can change the netfilter rules in its namespace, because it is privileged or has CAP_NET_ADMIN. */
   readonly mayChangeRules: boolean;
   readonly networkStack: NetworkStack;
+  /** The id of the container whose network namespace this one shares, as with `--network container:` or in a pod. */
+  readonly networkHolder: string | undefined;
+  /** The paths on the host that the container mounts. */
+  readonly mountSources: readonly string[];
+  readonly proxies: readonly ProxySetting[];
 }
 
 /** The kind of network stack that handles a container's packets. */
@@ -178,6 +184,9 @@ export function parseInspected(sent: SentInspection): InspectedContainer {
     createdAtMs: timeIn(sent.Created),
     mayChangeRules: mayChangeRules(hostConfig ?? {}),
     networkStack: networkStackOf({ ...hostConfig, Runtime: runtime }),
+    networkHolder: /^container:(.+)/.exec(hostConfig?.NetworkMode ?? "")?.[1],
+    mountSources: textsIn(sent.Mounts?.map(({ Source }) => Source)),
+    proxies: proxiesIn(textsIn(config?.Env)),
   };
 }
 

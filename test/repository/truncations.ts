@@ -5,6 +5,7 @@ export const truncations: Readonly<Record<string, readonly string[]>> = {
     "base/lists.ts shownMax",
     "datapath/kernel/route-plan.ts ownersShown",
     "features/containers/adoption.ts warningsMax",
+    "features/containers/label-warnings.ts reportsMax",
     "features/flows/feature.ts namesMax",
     "features/lan/tunnel-ends.ts addressesMax",
     "features/networks/host-networks.ts declarationsMax",

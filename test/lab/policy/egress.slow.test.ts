@@ -213,7 +213,8 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
     await sender.ended;
     expect(await lab.takeLeaks()).toEqual([]);
     await sh("h1", "docker network disconnect bridge job; docker rm -f stray both");
-    await soon(() => lab.warnings("h1")).not.toContain("weave.egress");
+    await soon(() => lab.warnings("h1")).toMatch(/^the container stray ran with the label weave\.egress.*$/m);
+    await soon(() => lab.warnings("h1")).not.toContain("has the label weave.egress");
     await soon(() => gets("api.example.com", 2)).toBe(true);
     await lab.takeLeaks();
   });

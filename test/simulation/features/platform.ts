@@ -87,7 +87,7 @@ export function simulatedPlatform(site: SiteView, router: RouterView): Platform 
       bridgesWithIpv6: none,
     },
     overview: { unixMs },
-    podman: { program: runtimes?.podmanFor(router) ?? absentPodman, namespaceOf, restoreNameServer: nothing },
+    podman: { program: runtimes?.podmanFor(router) ?? absentPodman, namespaceOf, restoreNameServer: nothing, unixMs },
     // Simulated hosts have no pods, so only the mesh's table is written.
     policy: memoryPolicyPlatform(async (_table, rules) => {
       if (runtimes) await router.clock.sleep(slowRulesMs);
