@@ -94,6 +94,8 @@ export function egressLab() {
   return {
     ...lab,
     connect,
+    /** The namespace of the internet, in which a test can start further servers. */
+    internet: () => internet,
     /** The names that the name server was asked for. */
     queries: () => linesOf("queries"),
     /** The packets that reached a forbidden address or had the word SECRET, since the last call. In hex. */
