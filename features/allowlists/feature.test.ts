@@ -41,7 +41,8 @@ function modelKernel() {
     writes: 0,
     /** Each write waits for this function, and fails if it throws. */
     beforeWrite: async () => {},
-    set: async (_owner: string, wanted: KernelState) => {
+    set: async (owner: string, wanted: KernelState) => {
+      if (owner !== "allowlists") return;
       kernel.writes++;
       await kernel.beforeWrite();
       kernel.state = wanted;

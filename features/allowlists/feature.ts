@@ -6,7 +6,9 @@ import { allowlistName } from "../../api/allowlists.ts";
 import { apiError } from "../../api/error.ts";
 import type { Cidr } from "../../base/address.ts";
 import type { Controller } from "../../base/controller.ts";
+import { isWildcard } from "../../base/domain-pattern.ts";
 import { derived, type Input, Revision } from "../../base/input.ts";
+import { familyOf } from "../../base/ip.ts";
 import { abridged, areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import { getOrCreate } from "../../base/maps.ts";
@@ -36,6 +38,7 @@ import { allowlistHandlers } from "./edits.ts";
 import { type Check, permissionsOf, type Sources } from "./permissions.ts";
 import type { AllowlistsPlatform } from "./platform.ts";
 import { AllowlistScreen, type ScreenDeps } from "./query-screen.ts";
+import { setResetRoute } from "./reset-route.ts";
 import { allowlistTables, type OwnRules, ownRules, type Sender } from "./rules.ts";
 
 interface Deps
@@ -92,6 +95,7 @@ export class AllowlistEnforcer implements Feature {
   /** The restricted containers, by container id. */
   readonly #restricted: Input<ReadonlyMap<string, Restricted>>;
   readonly #bridges: Controller;
+  readonly #resetRoute: Controller;
   readonly #bridgeChecks = new Revision();
   readonly #reuse: AddressReuse;
   /** The rules that were last sent to the kernel, by container id. */
@@ -121,6 +125,15 @@ export class AllowlistEnforcer implements Feature {
       warningKind: "policy",
       inputs: { check },
       apply: ({ check }) => check !== false && deps.filterBridgedFrames(),
+    });
+    const range = derived({ rows, ranges: deps.names.ranges }, ({ rows, ranges }) =>
+      rows.some(({ ipv6 }) => ipv6.length > 0) ? ranges.find((one) => familyOf(one) === "IPv6") : undefined,
+    );
+    this.#resetRoute = deps.controllers.add({
+      name: "the route for resets of denied connections",
+      warningKind: "policy",
+      inputs: { range },
+      apply: ({ range }) => setResetRoute(deps.kernel, range),
     });
     const everyMs = everyMsWhile(checkBridgesEveryMs, rows, ({ length }) => length > 0);
     this.tasks = [{ everyMs, run: async () => this.#bridgeChecks.advance() }];
@@ -183,7 +196,7 @@ export class AllowlistEnforcer implements Feature {
 
   async #applied(): Promise<void> {
     await this.#start();
-    await Promise.all([this.#bridges.applied(), this.rules.controller.applied()]);
+    await Promise.all([this.#bridges.applied(), this.#resetRoute.applied(), this.rules.controller.applied()]);
   }
 
   warnings(): readonly string[] {
@@ -218,7 +231,7 @@ export class AllowlistEnforcer implements Feature {
 
   /** Starts the controllers once. `prepare` may need them before `begin`, while containers are being adopted. */
   async #start(): Promise<void> {
-    const unstarted = [this.rules.controller, this.#bridges].filter(({ isStarted }) => !isStarted);
+    const unstarted = [this.rules.controller, this.#bridges, this.#resetRoute].filter(({ isStarted }) => !isStarted);
     await Promise.all(unstarted.map((controller) => controller.start()));
   }
 
@@ -261,7 +274,8 @@ export class AllowlistEnforcer implements Feature {
     };
     const checks = lists.map(({ neighbours, ...list }) => {
       const derive = getOrCreate(this.#derivers, list.entries, () => permissionsOf(list.entries));
-      return { list, permissions: derive({ ...sources, neighbours }) };
+      const unsettled = allowsContainers(list, names) ? names.ranges.get() : [];
+      return { list, permissions: { ...derive({ ...sources, neighbours }), unsettled } };
     });
     const key = first.hostInterface;
     const ports = rows.flatMap(({ hostInterface, egressInterface }) => [
@@ -316,6 +330,11 @@ function describeGaps(restricted: ReadonlyMap<string, Restricted>): string | und
     return other ? `${name} is also on the network ${other.name}, whose driver is not weave` : [];
   });
   return gaps.length === 0 ? undefined : abridged(gaps, gapsShown, "; ");
+}
+
+function allowsContainers({ scope, entries }: AppliedAllowlist, names: MeshNames): boolean {
+  const isInMesh = (name: string) => !isWildcard(name) && names.qualifiedInMesh(name) !== undefined;
+  return scope !== "container" || entries.some((entry) => "name" in entry && isInMesh(entry.name));
 }
 
 /** Groups restricted interfaces by container, and looks up the addresses in the mesh that each container may reach. */

@@ -1,6 +1,6 @@
 /**
  * Builds the host's nftables rules for containers with an allowlist
- * (features/allowlists/README.md#addresses-from-dns-responses). The module is pure. These rules can only drop packets,
+ * (features/allowlists/README.md#addresses-from-dns-responses). The module is pure. These rules can only deny packets,
  * so network policies apply in addition.
  *
  * Each container has its own chain and sets, and a verdict map sends packets to that chain by their source address.
@@ -20,6 +20,7 @@ import {
 } from "../../host/kernel/state.ts";
 import { accept, decide, drop, type Element, goto, match, type Rule, set } from "../../host/nftables/rules.ts";
 import { addressType } from "../../host/nftables/types.ts";
+import { errorRules, reject, rejectionChains, rejectionSets, rejectRetransmission } from "./rejection.ts";
 
 /** Where one container may connect to. Without a port, all protocols and ports are permitted. */
 export interface Permissions {
@@ -29,6 +30,8 @@ export interface Permissions {
    * acquire an address after a DNS response has permitted it.
    */
   readonly addresses: readonly Permit[];
+  /** The ranges in which a denied address may be that of a new container, which the list is about to allow. */
+  readonly unsettled?: readonly Prefix[];
 }
 
 export interface Permit {
@@ -98,7 +101,7 @@ export function ownRules(key: string, lists: readonly Permissions[]): OwnRules {
 }
 
 /** Builds the chain and the sets of one list. `key` prefixes their names, and `pass` is the verdict on an allowed packet. */
-function checkOf(key: string, { networks, addresses }: Permissions, pass: Rule[number]) {
+function checkOf(key: string, { networks, addresses, unsettled = [] }: Permissions, pass: Rule[number]) {
   const nameOf = (family: IpFamily, hasPort: boolean) =>
     `${key}_${hasPort ? "ports" : "addresses"}${fields[family].version}`;
   const byFamily = Object.groupBy(addresses, ({ address }) => familyOf(address));
@@ -119,7 +122,8 @@ function checkOf(key: string, { networks, addresses }: Permissions, pass: Rule[n
       ...(port === undefined ? [] : [hasPorts, match(dialledPort, "==", port)]),
       pass,
     ]),
-    [refuse],
+    ...unsettled.map((range) => [match(fields[familyOf(range)].dialled, "==", range), rejectRetransmission]),
+    [reject],
   ];
   return { chain: { name: key, rules }, sets };
 }
@@ -146,7 +150,7 @@ export function allowlistTables(containers: readonly (Sender & OwnRules)[]): rea
       key: addressType[family],
       data: "verdict",
       // Docker reuses an address at once, so two containers may briefly have the same address. Such an address gets
-      // no map element, so its new connections are dropped.
+      // no map element, so its new connections are dropped, and succeed with a retransmission.
       elements: addressesOf(family).flatMap((address) => {
         const [only, ...others] = holders.get(address) ?? [];
         return only === undefined || others.length > 0 ? [] : { key: address, data: goto(only.key) };
@@ -160,8 +164,8 @@ export function allowlistTables(containers: readonly (Sender & OwnRules)[]): rea
   return [
     {
       ...packets,
-      sets: [...senders, ...chainMaps, ...containers.flatMap(({ sets }) => sets)],
-      chains: [...packetChains, ...containers.flatMap(({ chains }) => chains)],
+      sets: [...senders, ...chainMaps, ...rejectionSets, ...containers.flatMap(({ sets }) => sets)],
+      chains: [...packetChains, ...rejectionChains, ...containers.flatMap(({ chains }) => chains)],
     },
     { ...frames, sets: [ports, ...senders], chains: frameChains },
   ];
@@ -177,16 +181,20 @@ const fromSenders = (next: string): readonly Rule[] =>
   );
 
 const packetChains: readonly ChainSpec[] = [
-  ...stageChains({ forward_access: fromSenders("judged"), input_access: fromSenders("to_host") }),
+  ...stageChains({
+    forward_access: fromSenders("judged"),
+    input_access: fromSenders("to_host"),
+    output_access: errorRules((family) => set(sendersOf(family))),
+  }),
   {
     name: "to_host",
     rules: [
       // Accept DNS queries only from weave's bridges, because the DNS server identifies a container by its mesh
       // addresses. The rules of spoof-rules.ts let nothing but queries reach this link-local address.
       [match("iifname", "==", anyBridge), match("ct original ip daddr", "==", linkLocalAddress), accept],
-      // Drop the queries that NAT has redirected here from Docker's bridge (docker/docker-dns.ts). Their original
+      // Deny the queries that NAT has redirected here from Docker's bridge (docker/docker-dns.ts). Their original
       // destination may be permitted, but the DNS server would not recognize the container, and answer for any name.
-      [match("iifname", "==", egressBridge), match("ip daddr", "==", linkLocalAddress), refuse],
+      [match("iifname", "==", egressBridge), match("ip daddr", "==", linkLocalAddress), reject],
       [goto("judged")],
     ],
   },

@@ -119,14 +119,14 @@ export class MeshNames {
   #ownAddresses: { readonly readAt: Millis; readonly all: ReadonlySet<string> } | undefined;
   #listening: Listening = { addresses: [], failures: {} };
   /** The mesh's IPv4 and IPv6 address ranges. They are unknown until this host has received the address ring. */
-  readonly #ranges: Input<readonly Prefix[]>;
+  readonly ranges: Input<readonly Prefix[]>;
   #isServing = false;
 
   constructor(options: NamesOptions, deps: NamesDeps) {
     this.#options = options;
     this.#deps = deps;
     this.#approvals = nameApprovals.on(deps);
-    this.#ranges = derived({ owners: deps.revisions.owners }, () => rangesIn(deps.ipam()));
+    this.ranges = derived({ owners: deps.revisions.owners }, () => rangesIn(deps.ipam()));
     const networks = new Revision();
     deps.networks.watch(() => networks.advance());
     const inputs = { rows: rowsOf(deps.endpoints), networks, owners: deps.revisions.owners };
@@ -137,7 +137,7 @@ export class MeshNames {
       hooks: deps.queryHooks,
       openTransport: (handler) => deps.platform.openTransport(deps.paths, handler),
       resolvedNames: new ResolvedNames(deps.platform.openJournals(deps.paths), deps.clock),
-      isOfMesh: (address) => this.#ranges.get().some((range) => prefixContains(range, address)),
+      isOfMesh: (address) => this.ranges.get().some((range) => prefixContains(range, address)),
       onUse: (hosts) => deps.check(hosts),
       clients: () => this.#clients.get(),
       networkName: this.networkName,
@@ -226,14 +226,20 @@ export class MeshNames {
    * member can give a container the name of a public site.
    */
   replicasOf(name: string, interfaces: readonly Pick<Attachment, "network" | "priority">[]): readonly string[] {
-    const { domain } = this.#options;
     const seen = this.server.index.seenFrom(searchOrder(interfaces, this.networkName));
-    const whole = name.includes(".") && !isShortTasksName(name) ? name : `${name}.${domain}`;
-    const found = (whole.endsWith(`.${domain}`) ? seen.named(whole) : undefined) ?? [];
+    const whole = this.qualifiedInMesh(name);
+    const found = (whole === undefined ? undefined : seen.named(whole)) ?? [];
     // The records of `tasks.NAME` are not in the index, and are all replicas already.
     const [first] = found;
     const replicas = first === undefined || first.isTask ? found : this.server.index.replicasOf(first);
     return replicas.flatMap(({ addresses }) => addresses);
+  }
+
+  /** Returns the fully qualified form of a name in the mesh's domain, or undefined for any other name. */
+  qualifiedInMesh(name: string): string | undefined {
+    const { domain } = this.#options;
+    const whole = name.includes(".") && !isShortTasksName(name) ? name : `${name}.${domain}`;
+    return whole.endsWith(`.${domain}`) ? whole : undefined;
   }
 
   /**
@@ -241,7 +247,7 @@ export class MeshNames {
    * only for such addresses.
    */
   isPublic(address: Ip): boolean {
-    return !this.isOwn(address) && isPublicAddress(address, this.#ranges.get());
+    return !this.isOwn(address) && isPublicAddress(address, this.ranges.get());
   }
 
   /** Whether an interface of this host had the address within the last seconds. */

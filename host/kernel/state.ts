@@ -66,8 +66,8 @@ export interface KernelState extends RoutingState {
   readonly tables?: readonly TableSpec[];
 }
 
-/** Weave's routing table numbers and default rule priorities: 6780 to 6792, around the control port's number 6783. */
-export const routingNumbers: readonly number[] = Array.from({ length: 13 }, (_, at) => 6780 + at);
+/** Weave's routing table numbers and default rule priorities: 6780 to 6793, around the control port's number 6783. */
+export const routingNumbers: readonly number[] = Array.from({ length: 14 }, (_, at) => 6780 + at);
 
 /**
  * An owner's routing state. The fields are written in this order, after the nftables tables. An item whose device is

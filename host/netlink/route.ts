@@ -36,7 +36,7 @@ const RTA = {
   VIA: 18,
 };
 const RTAX = { LOCK: 1, MTU: 2 };
-const RTN = { unicast: 1, local: 2, unreachable: 7, throw: 9 };
+const RTN = { unicast: 1, local: 2, anycast: 4, unreachable: 7, throw: 9 };
 const RT_SCOPE = { UNIVERSE: 0, LINK: 253, HOST: 254 };
 const RTPROT_KERNEL = 2;
 const RTNH_F_ONLINK = 4;

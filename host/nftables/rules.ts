@@ -144,8 +144,8 @@ export const resetTcp = (reason: DropReason): Statement => ({ refuse: "tcp reset
 /** Drops and counts a packet as `drop` does, and replies with ICMP "port unreachable". For `inet` and `ip` only. */
 export const refusePort = (reason: DropReason): Statement => ({ refuse: "port unreachable", reason });
 /**
- * `discard` and `answerWithReset` drop a packet without counting it. They are only for packets that weave sends as
- * signals to its own rules. test/repository/drops.test.ts lists the files that may use them.
+ * `discard` and `answerWithReset` drop a packet without counting it. They are only for packets that weave itself
+ * has sent, such as signals to its own rules. test/repository/drops.test.ts lists the files that may use them.
  */
 export const discard: Statement = { refuse: "drop" };
 export const answerWithReset: Statement = { refuse: "tcp reset" };

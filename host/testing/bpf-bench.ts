@@ -18,6 +18,8 @@ interface AtPort {
   readonly tag: number;
   /** Where an offloaded checksum starts in the frame, and its offset from there. */
   readonly checksum: readonly [start: number, offset: number] | null;
+  /** The host sends the frame itself, so it has no ingress interface. */
+  readonly isOfHost?: boolean;
 }
 
 /** For the flood filter. The last frame is judged. `sets`: the keys of its maps, by their names. */

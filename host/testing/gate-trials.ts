@@ -1,7 +1,7 @@
 /** Trials of the programs in native/gate.bpf.c and native/checksum-guard.bpf.c. */
 import { acceptedMark } from "../devices/bridge.ts";
 import { type BpfTrial, bpfTrials } from "./bpf-bench.ts";
-import { ethernetHeader, etherTypes, ipv4Header, ipv6Headers, protocols, zeros } from "./bpf-frames.ts";
+import { ethernetHeader, etherTypes, hex, ipv4Header, ipv6Headers, protocols, zeros } from "./bpf-frames.ts";
 
 const gateTag = 6783;
 const anyMac = "02:00:00:00:00:02";
@@ -67,6 +67,28 @@ function exitTrials(): readonly BpfTrial[] {
       ["program", "weave_strict_exit", rulesMissing],
     ]),
   ];
+}
+
+function resetTrials(): readonly BpfTrial[] {
+  const rulesMissing = "dropped rules_missing";
+  const flags = { rst: 0x04, ack: 0x10, allButRst: 0xfb };
+  return [etherTypes.ipv4, etherTypes.ipv6].flatMap((family) => {
+    const base = { isOfHost: true, mark: 0, type: family, protocol: protocols.tcp, tcpFlags: flags.rst };
+    const inputOf = ({ isOfHost, mark, type, protocol, tcpFlags }: typeof base) => {
+      const header =
+        family === etherTypes.ipv4 ? ipv4Header({ protocol, headerWords: 5, fragment: 0 }) : ipv6Headers({ protocol });
+      const frame = ethernetHeader(anyMac, [type]) + header + zeros(13) + hex(tcpFlags, 1) + zeros(6);
+      return { program: "weave_strict_exit", frame, mark, tag: 0, checksum: null, isOfHost };
+    };
+    return bpfTrials(`the host's reset with the EtherType ${hex(family, 2)}`, inputOf, base, passed(0, 0), [
+      ["tcpFlags", flags.rst | flags.ack, passed(0, 0)],
+      ["mark", acceptedMark, passed(0, 0)],
+      ["tcpFlags", flags.allButRst, rulesMissing],
+      ["protocol", protocols.udp, rulesMissing],
+      ["type", etherTypes.arp, rulesMissing],
+      ["isOfHost", false, rulesMissing],
+    ]);
+  });
 }
 
 const overwrites = "dropped checksum_offload";
@@ -180,7 +202,7 @@ function ipv6ChecksumTrials(): readonly BpfTrial[] {
   ];
 }
 
-export const gateTrials = [...ingressTrials("weave_ingress"), ...exitTrials()];
+export const gateTrials = [...ingressTrials("weave_ingress"), ...exitTrials(), ...resetTrials()];
 export const checksumGuardTrials = [
   ...ingressTrials("weave_checksum"),
   ...ipv4ChecksumTrials(),

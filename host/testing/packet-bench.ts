@@ -107,6 +107,9 @@ export const everyOf = (...places: readonly string[]): Fate => places.toSorted()
 /** For each change, a neighbour that is dropped. */
 export const droppedWith = (...changes: readonly Change[]) => changes.map((change) => [change, "dropped"] as const);
 
+/** For each change, a neighbour that the host answers with an error or a reset. */
+export const refusedWith = (...changes: readonly Change[]) => changes.map((change) => [change, "refused"] as const);
+
 /** The packet that answers `request`, as it reaches the host by a link. */
 export function replyTo({ source, target, sourcePort = 999, port = 9 }: Packet, from: string): Packet {
   return { from, source: target, target: source, sourcePort: port, port: sourcePort };

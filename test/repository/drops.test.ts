@@ -6,10 +6,12 @@ const product = ["*.ts", "*.c", "*.cc", "*.h", ":!*.test.ts", ":!test", ":!*/tes
 
 test.each([
   [
-    // They end weave's own messages: switches of the fast path, heartbeats, hellos and probes.
+    // They end weave's own messages: switches of the fast path, heartbeats, hellos and probes. The allowlists' rule
+    // drops the host's error about a packet that has been counted already.
     "\\b(discard|answerWithReset)\\s*[],]",
     [
       "datapath/kernel/fast-path-rules.ts",
+      "features/allowlists/rejection.ts",
       "features/dns/sandbox.ts",
       "features/lan/lan-rules.ts",
       "features/subnet-routes/route-guard.ts",

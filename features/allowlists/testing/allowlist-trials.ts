@@ -3,10 +3,13 @@ import type { Prefix } from "../../../base/ip.ts";
 import { linkLocalAddress } from "../../../host/devices/bridge.ts";
 import { egressBridge } from "../../../host/devices/network-devices.ts";
 import { dockersResolver } from "../../../host/filter/dns-ports.ts";
+import { stageChains, type TableSpec } from "../../../host/kernel/state.ts";
+import { match, type Rule, remove } from "../../../host/nftables/rules.ts";
 import {
   droppedWith,
   type Layout,
   type Packet,
+  refusedWith,
   replyTo,
   type SetUp,
   setUpOf,
@@ -25,6 +28,10 @@ const both = (network: "mesh" | "egress" | "outside" | "lan", ...machines: reado
   families.flatMap((family) => machines.map((machine) => `${family[network]}${machine}`));
 const hostIn = (network: Parameters<typeof both>[0]) => families.map((family) => `${family[network]}1/${family.bits}`);
 
+/** The number of an address of `job` to which the host's route leads elsewhere. */
+const unrouted = 20;
+const tcpFlags = { ack: 0x10, synAndFin: 0x03 };
+
 /** `job` is 2, and `other` 3; both have an allowlist, and a row of each has 6. `free` is 4, and has none. */
 const layout: Layout = {
   links: {
@@ -38,7 +45,8 @@ const layout: Layout = {
     [egressBridge]: hostIn("egress"),
     eth0: [...hostIn("outside"), ...hostIn("lan")],
   },
-  script: `sysctl -qw net.bridge.bridge-nf-call-iptables=1 net.bridge.bridge-nf-call-ip6tables=1
+  script: `sysctl -qw net.bridge.bridge-nf-call-iptables=1 net.bridge.bridge-nf-call-ip6tables=1 net.ipv6.icmp.ratemask=255
+    ip route add 10.32.0.${unrouted} via 203.0.113.9; ip route add fd00::${unrouted} via 2001:db8::9
     nft 'table ip docker_dns { chain redirected { type nat hook prerouting priority -100
       ip daddr 192.168.5.7 udp dport 53 dnat to ${linkLocalAddress}; }; }'`,
 };
@@ -53,18 +61,39 @@ const job = ownRules("job", [
       { network: `${lan}7/${all}` as Prefix },
       { network: `${lan}8/${all}` as Prefix, port: 80 },
     ]),
+    unsettled: families.map(({ mesh, bits }) => `${mesh}0/${bits}` as Prefix),
   },
 ]);
 const other = ownRules("other", [{ addresses: [], networks: [] }]);
-const tables = allowlistTables([
-  { key: "job", ports: ["job"], addresses: [...both("mesh", 2, 6), ...both("egress", 2)], ...job },
+const [packetTable, frameTable] = allowlistTables([
+  { key: "job", ports: ["job"], addresses: [...both("mesh", 2, 6, unrouted), ...both("egress", 2)], ...job },
   { key: "other", ports: [], addresses: both("mesh", 3, 6), ...other },
-]);
+]) as readonly [TableSpec, TableSpec];
+
+/** The rules remember a first SYN for some seconds. A datagram to this port makes them forget it, so trials are independent. */
+const forgettingPort = 55;
+const forgetting: readonly Rule[] = [
+  [match("udp dport", "==", forgettingPort), remove("attempts4", ["ip saddr", "th sport", "ip daddr"])],
+  [match("udp dport", "==", forgettingPort), remove("attempts6", ["ip6 saddr", "th sport", "ip6 daddr"])],
+];
+const tables = [
+  { ...packetTable, chains: [...packetTable.chains, ...stageChains({ source_check: forgetting })] },
+  frameTable,
+];
 
 function trialsIn({ mesh, egress, outside, lan, bits }: Family) {
   const call: Packet = { from: "job", source: `${mesh}2`, target: `${outside}7`, port: 80 };
   const byEgress: Packet = { ...call, from: "gateway", source: `${egress}2`, target: `${outside}9` };
   const visit: Packet = { from: "eth0", source: `${outside}9`, target: `${mesh}2` };
+  const toNeighbour: Packet = { ...call, nextHop: "free", target: `${mesh}5`, protocol: "tcp" };
+  const forget: Packet = { ...toNeighbour, protocol: "udp", port: forgettingPort };
+  const ping: Packet = {
+    from: "host",
+    source: `${outside}1`,
+    target: "",
+    protocol: "icmp",
+    type: bits === 24 ? 8 : 128,
+  };
   const inPlace = (source: string, fate: string) =>
     trials(`${source} calls what job may`, { ...call, from: "free", source }, fate);
   return [
@@ -75,30 +104,53 @@ function trialsIn({ mesh, egress, outside, lan, bits }: Family) {
         "eth0",
         [{ port: 81 }, "eth0"],
         [{ protocol: "icmp" }, "eth0"],
-        ...droppedWith({ target: `${network}9` }, { target: `${network}1` }, { source: `${mesh}5` }),
+        ...refusedWith({ target: `${network}9` }, { target: `${network}1` }),
+        ...droppedWith({ source: `${mesh}5` }),
       ),
       ...trials(
         `job calls a port of ${network}8`,
         { ...call, target: `${network}8`, type: bits === 24 ? 8 : 128 },
         "eth0",
         [{ protocol: "tcp" }, "eth0"],
-        ...droppedWith({ port: 81 }, { protocol: "udplite" }, { protocol: "icmp" }),
+        ...refusedWith({ port: 81 }, { protocol: "udplite" }, { protocol: "icmp" }),
       ),
     ]),
     ...trials(
       `job calls ${mesh}4`,
       { ...call, nextHop: "free", target: `${mesh}4` },
       "free",
-      ...droppedWith({ target: `${mesh}5` }),
+      ...refusedWith({ target: `${mesh}5` }),
     ),
+    ...trials(
+      `job opens a denied connection to ${outside}9`,
+      { ...call, target: `${outside}9`, protocol: "tcp" },
+      "refused",
+      ...droppedWith({ tcpFlags: tcpFlags.ack }, { tcpFlags: tcpFlags.synAndFin }),
+    ),
+    ...trials(
+      `job repeats its SYN to ${mesh}5`,
+      { ...toNeighbour, after: [forget, toNeighbour] },
+      "refused",
+      ...droppedWith(
+        { after: [forget] },
+        { after: [forget, { ...toNeighbour, sourcePort: 998 }] },
+        { after: [forget, { ...toNeighbour, target: `${mesh}3` }] },
+      ),
+    ),
+    ...trials(
+      `the host would route its error for ${mesh}${unrouted} elsewhere`,
+      { ...call, nextHop: "free", source: `${mesh}${unrouted}`, target: `${mesh}5` },
+      "dropped",
+    ),
+    ...trials(`the host pings ${outside}9`, { ...ping, target: `${outside}9` }, "eth0"),
     ...trials(
       `job calls from ${egress}2`,
       byEgress,
-      "dropped",
+      "refused",
       [{ target: `${outside}7` }, "eth0"],
       [{ source: `${egress}4` }, "eth0"],
     ),
-    ...trials(`job calls its host from ${egress}2`, { ...byEgress, target: `${egress}1` }, "dropped", [
+    ...trials(`job calls its host from ${egress}2`, { ...byEgress, target: `${egress}1` }, "refused", [
       { source: `${egress}4` },
       "host",
     ]),
@@ -107,7 +159,7 @@ function trialsIn({ mesh, egress, outside, lan, bits }: Family) {
       `job answers ${outside}9`,
       { ...replyTo(visit, "job"), after: [visit] },
       "eth0",
-      ...droppedWith({ after: [] }),
+      ...refusedWith({ after: [] }),
     ),
     ...trials(
       `a machine outside has the address ${egress}2`,
@@ -115,7 +167,7 @@ function trialsIn({ mesh, egress, outside, lan, bits }: Family) {
       "free",
       [{ target: `${lan}1` }, "host"],
     ),
-    ...inPlace(`${mesh}3`, "dropped"),
+    ...inPlace(`${mesh}3`, "refused"),
     ...inPlace(`${mesh}6`, "dropped"),
     ...inPlace(`${mesh}4`, "eth0"),
   ];
@@ -144,11 +196,11 @@ const igmp: Packet = {
 
 const onLink = [
   ...trials("job asks the DNS server", query, "host"),
-  ...trials("job asks it from Docker's bridge", { ...query, from: "gateway", source: "172.18.0.2" }, "dropped"),
+  ...trials("job asks it from Docker's bridge", { ...query, from: "gateway", source: "172.18.0.2" }, "refused"),
   ...trials(
     "the host redirects job's query for a permitted address",
     { ...query, from: "gateway", source: "172.18.0.2", target: "192.168.5.7" },
-    "dropped",
+    "refused",
   ),
   ...trials("job answers its host on Docker's bridge", { ...replyTo(ofHost, "gateway"), after: [ofHost] }, "host"),
   ...trials(
@@ -167,7 +219,10 @@ const onLink = [
     "dropped",
   ),
   ...["fd00::2", "fe80::2"].flatMap((source) => [
-    ...trials(`${source} solicits a neighbour`, { ...solicitation, source }, "free", ...droppedWith({ type: 128 })),
+    ...trials(`${source} solicits a neighbour`, { ...solicitation, source }, "free", [
+      { type: 128 },
+      source === "fd00::2" ? "refused" : "dropped",
+    ]),
     ...trials(`${source} reports a group`, { ...report, source }, "free", ...droppedWith({ type: 128 })),
     ...trials(`${source} reports to a neighbour`, { ...solicitation, source, type: 143 }, "dropped"),
   ]),
@@ -177,7 +232,7 @@ const onLink = [
     ...trials(
       `${source} sends IGMP to a neighbour`,
       { ...igmp, source, nextHop: "free", target: "10.32.0.5" },
-      "dropped",
+      source === "0.0.0.0" ? "dropped" : "refused",
     ),
   ]),
 ];
@@ -228,7 +283,7 @@ const inside = [
 export const allowlistSetUps: readonly SetUp[] = [
   {
     ...setUpOf("allowlists", layout, tables, [...families.flatMap(trialsIn), ...onLink]),
-    isJudged: (rule) => !other.chains.some(({ rules }) => rules.includes(rule)),
+    isJudged: (rule) => !forgetting.includes(rule) && !other.chains.some(({ rules }) => rules.includes(rule)),
   },
   setUpOf("a container with an allowlist", container, [resolverTable, martiansTable, interfaceTable([101])], inside),
 ];
