@@ -15,11 +15,22 @@ import type { NamespaceOwner } from "./namespaces.ts";
 
 const loopback = "127.0.0.0/8";
 const isFromOutside = match("iifname", "!=", "lo");
+/**
+ * The DNS servers that a Docker daemon gives the containers on its default bridge if its own resolv.conf has only
+ * loopback addresses, as it does inside a Docker container.
+ */
+const dockersFallbackServers = ["8.8.8.8", "8.8.4.4"];
+const redirectQuery = [
+  match("meta l4proto", "==", ["tcp", "udp"]),
+  match("th dport", "==", dnsPort),
+  translateTo(linkLocalAddress, dnsPort),
+];
 
 /**
  * Blocks Docker's embedded DNS resolver, which would forward a query for any name from the host's namespace. The
  * resolver's socket gets no packet at all, because a process with CAP_NET_RAW could forge every mark and source that a
- * rule might exempt. Queries to the resolver are redirected to the host's DNS server.
+ * rule might exempt. Queries to the resolver are redirected to the host's DNS server, and so are those of
+ * nested containers (features/allowlists/README.md#nested-containers).
  */
 export const resolverTable: TableSpec = {
   family: "ip",
@@ -27,13 +38,9 @@ export const resolverTable: TableSpec = {
   chains: chainsFrom(
     {
       shut: [[match("ip daddr", "==", dockersResolver), drop("egress_label")]],
-      redirected: [
-        [
-          match("ip daddr", "==", dockersResolver),
-          match("meta l4proto", "==", ["tcp", "udp"]),
-          match("th dport", "==", dnsPort),
-          translateTo(linkLocalAddress, dnsPort),
-        ],
+      redirected: [[match("ip daddr", "==", dockersResolver), ...redirectQuery]],
+      nested: [
+        [match("meta iifkind", "==", "bridge"), match("ip daddr", "==", dockersFallbackServers), ...redirectQuery],
       ],
       masqueraded: [[match("ip daddr", "==", linkLocalAddress), match("ip saddr", "==", loopback), masquerade()]],
     },
@@ -41,6 +48,7 @@ export const resolverTable: TableSpec = {
       shut: { type: "filter", hook: "input", priority: 0 },
       // This priority runs before Docker's own NAT rules.
       redirected: { type: "nat", hook: "output", priority: -101 },
+      nested: { type: "nat", hook: "prerouting", priority: -101 },
       masqueraded: { type: "nat", hook: "postrouting", priority: 99 },
     },
   ),
@@ -75,14 +83,17 @@ export const shutResolver: KernelState = {
 const loopbackIndex = 1;
 
 /**
- * Lets packets leave only by the interfaces with these indexes. The rules match indexes because a runtime reuses the
- * name of a removed interface, but not its index.
+ * Lets packets leave only by the interfaces with these indexes, and by the container's own bridges. The rules match
+ * indexes because a runtime reuses the name of a removed interface, but not its index.
  */
 export function interfaceTable(indexes: readonly number[]): TableSpec {
   // Neighbour advertisements may leave by any interface, because Docker fails to connect a network if it cannot
   // announce the new address. A program needs a raw socket to send them.
   const announcing = [match("icmpv6 type", "==", "nd-neighbor-advert"), accept];
-  const rules = [announcing, [match("meta oif", "!=", [loopbackIndex, ...indexes]), drop("egress_label")]];
+  // A bridge leads to nested containers. No runtime connects a network by one, because a bridge cannot move between
+  // namespaces.
+  const nested = [match("meta oifkind", "==", "bridge"), accept];
+  const rules = [announcing, nested, [match("meta oif", "!=", [loopbackIndex, ...indexes]), drop("egress_label")]];
   const chains = chainsFrom({ leaving: rules }, { leaving: { type: "filter", hook: "postrouting", priority: 0 } });
   return { family: "inet", name: "weave_interfaces", chains };
 }

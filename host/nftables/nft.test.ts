@@ -104,6 +104,8 @@ const inet: TableCase = {
   ],
   rules: [
     ['iifname "weave" accept', [match("iifname", "==", "weave"), accept]],
+    ['meta iifkind "bridge" accept', [match("meta iifkind", "==", "bridge"), accept]],
+    ['meta oifkind "bridge" accept', [match("meta oifkind", "==", "bridge"), accept]],
     ['iifname "weave-*" accept', [match("iifname", "==", "weave-*"), accept]],
     ['oifname != "weave" counter drop', [match("oifname", "!=", "weave"), counter, discard]],
     ['oifname { "weave", "weave-tap" } drop', [match("oifname", "==", ["weave", "weave-tap"]), discard]],

@@ -31,6 +31,8 @@ export const metaKeys = {
   nfproto: 15,
   l4proto: 16,
   pkttype: 19,
+  iifkind: 26,
+  oifkind: 27,
 } as const;
 /** The keys of the `ct` expression, which reads connection tracking state (NFT_CT_*). */
 export const trackedKeys = {
@@ -78,6 +80,9 @@ const table = {
   oifname: meta("ifname", "oifname"),
   "meta iif": meta("ifindex", "iif"),
   "meta oif": meta("ifindex", "oif"),
+  /** The type of the interface, as in `ip link add type`. An interface without a type matches no operand. */
+  "meta iifkind": meta("ifname", "iifkind"),
+  "meta oifkind": meta("ifname", "oifkind"),
   "meta protocol": meta("ether_type", "protocol"),
   "meta nfproto": meta("nf_proto", "nfproto"),
   "meta l4proto": meta("inet_proto", "l4proto"),

@@ -242,13 +242,25 @@ const container: Layout = {
   links: {
     eth0: { index: 101, machines: [linkLocalAddress, "10.32.0.4"] },
     eth1: { machines: ["172.17.0.1", "fd17::1"] },
+    inner: { bridge: "docker0", machines: ["172.29.0.2"] },
   },
-  addresses: { eth0: ["10.32.0.2/24"], eth1: ["172.17.0.2/24", "fd17::2/64"] },
+  addresses: { eth0: ["10.32.0.2/24"], eth1: ["172.17.0.2/24", "fd17::2/64"], docker0: ["172.29.0.1/24"] },
   script: `sysctl -qw net.ipv4.conf.all.route_localnet=1; ip route add ${linkLocalAddress} dev eth0`,
 };
 const toResolver: Packet = { from: "host", source: "127.0.0.1", target: dockersResolver, port: 53 };
 const redirected = `eth0 from 10.32.0.2 to ${linkLocalAddress}`;
+const nestedQuery: Packet = { from: "inner", source: "172.29.0.2", target: "8.8.8.8", port: 53 };
 const inside = [
+  ...trials("a packet for a nested container", { from: "host", source: "172.29.0.1", target: "172.29.0.2" }, "inner"),
+  ...trials(
+    "a nested container's query",
+    nestedQuery,
+    `eth0 to ${linkLocalAddress}`,
+    [{ protocol: "tcp" }, `eth0 to ${linkLocalAddress}`],
+    [{ target: "8.8.4.4" }, `eth0 to ${linkLocalAddress}`],
+    [{ target: "10.32.0.4" }, "eth0"],
+    ...droppedWith({ port: 54 }, { protocol: "udplite" }, { from: "eth1" }, { target: "172.17.0.1" }),
+  ),
   ...trials(
     "an announcement on another network",
     { from: "host", source: "fd17::2", target: "fd17::1", protocol: "icmp", type: 136, subject: "fd17::2" },
