@@ -48,6 +48,29 @@ export function isPublicAddress(address: Ip, local: readonly Prefix[]): boolean 
   return publicAddresses.covers(address) && !local.some((prefix) => prefixContains(prefix, address));
 }
 
+/**
+ * The metadata services of clouds that have a private address instead of a link-local one: those of Alibaba, AWS, Google,
+ * Oracle, Akamai and Scaleway.
+ */
+const privateMetadataServices = IpSet.parse([
+  "100.100.100.200/32",
+  "fd00:ec2::/32",
+  "fd20:ce::254/128",
+  "fd00:c1::a9fe:a9fe/128",
+  "fd00:a9fe:a9fe::1/128",
+  "fd00:42::42/128",
+]);
+const privateServers = privateAddresses.without(privateMetadataServices);
+
+/**
+ * Whether the address may be that of an ordinary server, on the internet or in a private network. That excludes loopback
+ * and link-local addresses, the metadata services of clouds, and the mesh's ranges in `local`.
+ */
+export function isServerAddress(address: Ip, local: readonly Prefix[]): boolean {
+  if (isPublicAddress(address, local)) return true;
+  return privateServers.covers(address) && !local.some((prefix) => prefixContains(prefix, address));
+}
+
 /** Whether every site may use all addresses of the network for itself (`privatePrefixes`). */
 export function isPrivateNetwork(network: Addresses): boolean {
   return privateAddresses.covers(network);

@@ -4,9 +4,9 @@ import { AllowlistOwner, allowlistName } from "../../api/allowlists.ts";
 import type { Parsed } from "../../api/schema.ts";
 import { type DomainPattern, matchesDomain } from "../../base/domain-pattern.ts";
 import { familyOf, type Ip } from "../../base/ip.ts";
-import { isPublicAddress } from "../../base/public-address.ts";
+import { isPublicAddress, isServerAddress } from "../../base/public-address.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
-import { type Allowlist, allowCommand, restrictionText } from "../containers/allowlist.ts";
+import { type Allowlist, allowCommand, formatEntry, restrictionText } from "../containers/allowlist.ts";
 import type { Hop } from "../decision/connection.ts";
 import { factFields } from "../decision/interface-facts.ts";
 import { type Endpoint, meshState } from "../decision/mesh.ts";
@@ -26,10 +26,11 @@ const AllowlistFacts = v.object({
   sources: list(address),
   list: v.object({ scope: AllowlistOwner.entries.scope, name }),
   /** The list's names. Their present addresses are in `permissions`. */
-  names: list(v.object({ name, port })),
+  names: list(v.object({ name, port, isPrivate: v.optional(v.boolean()) })),
   permissions: v.object({
     networks: list(v.object({ network: prefix, port })),
     addresses: list(v.object({ address, port })),
+    withheld: v.optional(list(v.object({ name, address }))),
   }),
 });
 
@@ -118,9 +119,11 @@ function meshListsOfRecorded(snapshot: Snapshot, client: Endpoint, hop: Hop): re
       inMesh: (listed) => (isServer(listed) ? [destination] : replicasOf(listed, interfaces)),
       neighbours: server?.recordedNetworks && server.network === numberOf(name) ? [destination] : [],
       isOwn: () => hop.exit.kind === "host",
+      hostAddresses: hop.exit.kind === "host" ? [destination as Ip] : [],
       // `isPermitted` takes the resolved names from the connection.
       resolutions: [],
       isPublic: () => false,
+      isServer: () => false,
     });
     const names = entries.filter((entry) => "name" in entry);
     return { sources: [], list: { scope: "mesh", name }, names, permissions };
@@ -135,18 +138,58 @@ function senderAt({ entry, earlier, connection: { from } }: Hop): Endpoint | und
 
 const withPorts = { tcp: "TCP", udp: "UDP", sctp: "SCTP", icmp: undefined, other: undefined } as const;
 
-function isPermitted(snapshot: Snapshot, { names, permissions }: AllowlistFacts, hop: Hop): boolean {
+/** Returns the kind of entry by which a name that resolves to the hop's destination allows it, if any does. */
+function nameEntryNeeded(snapshot: Snapshot, { original, exit }: Hop): "plain" | "private" | undefined {
+  const { ranges } = snapshot.get(meshState);
+  if (exit.kind !== "host" && isPublicAddress(original.destination as Ip, ranges)) return "plain";
+  return isServerAddress(original.destination as Ip, ranges) ? "private" : undefined;
+}
+
+function entriesMatching({ names }: AllowlistFacts, name: string) {
+  return names.filter((entry) => matchesDomain(entry.name as DomainPattern, name));
+}
+
+function isPermitted(snapshot: Snapshot, facts: AllowlistFacts, hop: Hop): boolean {
   const { destination, port = 0 } = hop.original;
-  // The response for a listed name permits its public addresses, even if the container has not asked for it yet.
-  const isPublic = isPublicAddress(destination as Ip, snapshot.get(meshState).ranges);
-  const resolved = (isPublic ? (hop.connection.names ?? []) : []).flatMap((name) =>
-    names.flatMap((entry) =>
-      matchesDomain(entry.name as DomainPattern, name) ? { ...entry, address: destination } : [],
-    ),
-  );
-  const addresses = hop.exit.kind === "host" ? [] : [...resolved, ...permissions.addresses];
+  // The response for a listed name permits its addresses, even if the container has not asked for it yet.
+  const needed = nameEntryNeeded(snapshot, hop);
+  const resolved = (hop.connection.names ?? [])
+    .flatMap((name) => entriesMatching(facts, name))
+    .filter(({ isPrivate }) => needed === "plain" || (needed === "private" && isPrivate))
+    .map((entry) => ({ address: destination, port: entry.port }));
+  const addresses = hop.exit.kind === "host" ? resolved : [...resolved, ...facts.permissions.addresses];
   const protocol = withPorts[hop.original.protocol];
-  return permits({ ...permissions, addresses }, destination, protocol && { protocol, port });
+  return permits({ ...facts.permissions, addresses }, destination, protocol && { protocol, port });
+}
+
+/** Returns the entry that would allow the hop, and an explanation if the lists seem to have one already. */
+function missingEntry(snapshot: Snapshot, denying: readonly AllowlistFacts[], hop: Hop, entryAt: EntryNamer) {
+  const { destination, protocol, port } = hop.original;
+  const hasPort = protocol === "tcp" || protocol === "udp";
+  const withPort = (text: string) => (hasPort ? `${text}:${port}` : text);
+  const needed = nameEntryNeeded(snapshot, hop);
+  const withheld = denying.flatMap(({ permissions }) => permissions.withheld ?? []);
+  const names = hop.connection.names ?? withheld.flatMap(({ name, address }) => (address === destination ? name : []));
+  const listed = names.find((name) => denying.some((facts) => entriesMatching(facts, name).length > 0));
+  const name = listed ?? names[0];
+  if (name !== undefined && needed !== undefined) {
+    const wanted = withPort(formatEntry({ name, isPrivate: needed === "private" }));
+    if (needed === "plain") return { wanted };
+    const kind = hop.exit.kind === "host" ? "an address of the host" : "a private address";
+    return { wanted, note: `${name} resolves to ${destination}, ${kind}, which only an entry with private: allows` };
+  }
+  // The rules see a replica's address, and only the service's name also covers later replicas.
+  const inMesh = entryAt(destination, hop.connection.to !== destination);
+  const literal = hasPort && familyOf(destination) === "IPv6" ? `[${destination}]` : destination;
+  const wanted = withPort(inMesh ?? literal);
+  if (listed !== undefined && inMesh === undefined)
+    return {
+      wanted,
+      note: `${listed} resolves to this address, but no name allows a link-local, metadata or mesh address`,
+    };
+  const isUnresolved = needed === "plain" && denying.some((facts) => facts.names.length > 0);
+  const note = "Its names allow only the addresses that the container has received from DNS";
+  return isUnresolved ? { wanted, note } : { wanted };
 }
 
 function refusal(
@@ -156,17 +199,7 @@ function refusal(
   hop: Hop,
   entryAt: EntryNamer,
 ) {
-  const { destination, protocol, port } = hop.original;
-  const mesh = snapshot.get(meshState);
-  const isPublic = isPublicAddress(destination as Ip, mesh.ranges);
-  // A name permits neither a private address outside the mesh nor the host itself.
-  const resolved = isPublic && hop.exit.kind !== "host" ? hop.connection.names?.[0] : undefined;
-  const hasPort = protocol === "tcp" || protocol === "udp";
-  const literal = hasPort && familyOf(destination) === "IPv6" ? `[${destination}]` : destination;
-  // The rules see a replica's address, and only the service's name also covers later replicas.
-  const inMesh = entryAt(destination, hop.connection.to !== destination);
-  const wanted = `${resolved ?? inMesh ?? literal}${hasPort ? `:${port}` : ""}`;
-  const isUnresolved = isPublic && resolved === undefined && denying.some(({ names }) => names.length > 0);
+  const { wanted, note } = missingEntry(snapshot, denying, hop, entryAt);
   const owners = denying.map(({ list }) => (list.scope === "container" ? client.name : allowlistName(list)));
   const commands = denying.map(
     ({ list }) => `on ${list.scope === "mesh" ? "an admin" : hop.host.name}: ${allowCommand(list, wanted)}`,
@@ -174,7 +207,7 @@ function refusal(
   const denial = denied(
     "egress_label",
     hop.host,
-    `the allowlist of ${owners.join(" and of ")} does not allow ${wanted}${isUnresolved ? ". Its names allow only the addresses that the container has received from DNS" : ""}`,
+    `the allowlist of ${owners.join(" and of ")} does not allow ${wanted}${note === undefined ? "" : `. ${note}`}`,
     `Run ${commands.join(" and ")}`,
   );
   return { ...denial, missing: denying.map(({ list }) => ({ ...list, entry: wanted })) };

@@ -4,7 +4,7 @@
  */
 import { decode, encode } from "dns-packet";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { Variable } from "../../base/input.ts";
+import { Revision, Variable } from "../../base/input.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { parseAllowlist } from "../containers/allowlist.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
@@ -92,8 +92,8 @@ async function launch(...adopted: EndpointRow[]) {
     stored,
     directory: host.directory,
     networksRead: async () => {},
-    kernel: { ...host.context.kernel, set: kernel.set },
-    platform: { forgetConnections },
+    kernel: { ...host.context.kernel, set: kernel.set, changes: () => new Revision() },
+    platform: { forgetConnections, listAddresses: async () => [] },
     names,
     domain,
     filterBridgedFrames,

@@ -12,6 +12,7 @@ import { familyOf } from "../../base/ip.ts";
 import { abridged, areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import { getOrCreate } from "../../base/maps.ts";
+import { isServerAddress } from "../../base/public-address.ts";
 import type { Millis } from "../../base/time.ts";
 import { type Attachment, identityOf, startsClosed } from "../../host/containers/attachment.ts";
 import { everyMsWhile, type Task } from "../../host/system/periodic.ts";
@@ -35,7 +36,8 @@ import { numberOf } from "../networks/network.ts";
 import { AddressReuse, sourcesOf } from "./address-reuse.ts";
 import type { AllowlistFacts } from "./decision.ts";
 import { allowlistHandlers } from "./edits.ts";
-import { type Check, permissionsOf, type Sources } from "./permissions.ts";
+import { followHostAddresses, type HostAddresses } from "./host-addresses.ts";
+import { type Check, mayAllowHost, permissionsOf, type Sources } from "./permissions.ts";
 import type { AllowlistsPlatform } from "./platform.ts";
 import { AllowlistScreen, type ScreenDeps } from "./query-screen.ts";
 import { setResetRoute } from "./reset-route.ts";
@@ -68,7 +70,7 @@ interface Restricted {
   readonly lists: readonly (AppliedAllowlist & { readonly neighbours: readonly string[] })[];
   /** The addresses of the mesh's names in its lists. */
   readonly replicas: ReadonlyMap<string, readonly string[]>;
-  /** Changes whenever `lists` or `replicas` do. */
+  /** Changes whenever `lists`, `replicas` or the host's addresses do. */
   readonly version: string;
 }
 
@@ -94,6 +96,7 @@ export class AllowlistEnforcer implements Feature {
   readonly #deps: Deps;
   /** The restricted containers, by container id. */
   readonly #restricted: Input<ReadonlyMap<string, Restricted>>;
+  readonly #host: HostAddresses;
   readonly #bridges: Controller;
   readonly #resetRoute: Controller;
   readonly #bridgeChecks = new Revision();
@@ -110,8 +113,13 @@ export class AllowlistEnforcer implements Feature {
     const lists = deps.lists.revision;
     const restrictedRows = (all: readonly EndpointRow[]) => all.filter((row) => deps.lists.isRestricted(row));
     const rows = derived({ all: rowsOf(deps.endpoints), lists }, ({ all }) => restrictedRows(all), areSameItems);
-    const inputs = { rows, lists, names: index.revision, directory: deps.directory.revision };
-    this.#restricted = derived(inputs, ({ rows }) => restrictedAmong(rows, deps));
+    const mayReachHost = (row: EndpointRow) => deps.lists.of([row]).some(({ entries }) => entries.some(mayAllowHost));
+    this.#host = followHostAddresses(
+      deps,
+      derived({ rows, lists }, ({ rows }) => rows.some(mayReachHost)),
+    );
+    const inputs = { rows, lists, names: index.revision, directory: deps.directory.revision, host: this.#host.all };
+    this.#restricted = derived(inputs, ({ rows, host }) => restrictedAmong(rows, host, deps));
     this.rules = new ResolvedRules(deps, {
       name: `the rules of the label ${egressLabel}`,
       rows,
@@ -196,6 +204,7 @@ export class AllowlistEnforcer implements Feature {
 
   async #applied(): Promise<void> {
     await this.#start();
+    await this.#host.controller.applied();
     await Promise.all([this.#bridges.applied(), this.#resetRoute.applied(), this.rules.controller.applied()]);
   }
 
@@ -231,6 +240,8 @@ export class AllowlistEnforcer implements Feature {
 
   /** Starts the controllers once. `prepare` may need them before `begin`, while containers are being adopted. */
   async #start(): Promise<void> {
+    // Read the host's addresses first, so that the first rules after a restart do not lack them.
+    if (!this.#host.controller.isStarted) await this.#host.controller.start();
     const unstarted = [this.rules.controller, this.#bridges, this.#resetRoute].filter(({ isStarted }) => !isStarted);
     await Promise.all(unstarted.map((controller) => controller.start()));
   }
@@ -271,6 +282,8 @@ export class AllowlistEnforcer implements Feature {
       resolutions: names.server.resolvedNames.of(first).all(),
       isOwn: (address) => names.isOwn(address),
       isPublic: (address) => names.isPublic(address),
+      isServer: (address) => isServerAddress(address, names.ranges.get()),
+      hostAddresses: this.#host.all.get(),
     };
     const checks = lists.map(({ neighbours, ...list }) => {
       const derive = getOrCreate(this.#derivers, list.entries, () => permissionsOf(list.entries));
@@ -338,7 +351,11 @@ function allowsContainers({ scope, entries }: AppliedAllowlist, names: MeshNames
 }
 
 /** Groups restricted interfaces by container, and looks up the addresses in the mesh that each container may reach. */
-function restrictedAmong(all: readonly EndpointRow[], deps: Deps): ReadonlyMap<string, Restricted> {
+function restrictedAmong(
+  all: readonly EndpointRow[],
+  hostAddresses: readonly string[],
+  deps: Deps,
+): ReadonlyMap<string, Restricted> {
   const found = new Map<string, readonly string[]>();
   const neighboursOf = (list: AppliedAllowlist) =>
     getOrCreate(found, allowlistName(list), () => boundBy(list, all, deps.directory));
@@ -349,7 +366,7 @@ function restrictedAmong(all: readonly EndpointRow[], deps: Deps): ReadonlyMap<s
         .map((list) => ({ ...list, neighbours: list.scope === "container" ? [] : neighboursOf(list) }));
       const named = lists.flatMap(({ entries }) => entries.filter((entry) => "name" in entry));
       const replicas = new Map(named.map(({ name }) => [name, deps.names.replicasOf(name, rows)]));
-      const addresses = [...replicas.values(), ...lists.map(({ neighbours }) => neighbours)];
+      const addresses = [hostAddresses, ...replicas.values(), ...lists.map(({ neighbours }) => neighbours)];
       return [id, { rows, lists, replicas, version: `${deps.lists.revision.get()} ${addresses.join(" ")}` }];
     }),
   );

@@ -1,7 +1,7 @@
 /** Tests the connections and DNS queries that an allowlist permits. Each case differs from a permitted one in one field. */
 import { expect, test } from "vitest";
-import type { Ip } from "../../base/ip.ts";
-import { isPublicAddress } from "../../base/public-address.ts";
+import type { Ip, Prefix } from "../../base/ip.ts";
+import { isPublicAddress, isServerAddress } from "../../base/public-address.ts";
 import { type AppliedAllowlist, parseAllowlist } from "../containers/allowlist.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Service } from "../policy/verdict.ts";
@@ -46,6 +46,8 @@ test.each([
     inMesh,
     isOwn: (address) => address === "10.32.0.1",
     isPublic: (address) => isPublicAddress(address, []),
+    isServer: () => true,
+    hostAddresses: ["10.32.0.1" as Ip],
   });
   const [protocol, port] = text.split(" ");
   expect(permits(permissions, to, protocol ? ({ protocol, port: Number(port) } as Service) : undefined)).toBe(
@@ -59,6 +61,46 @@ const ofNetwork: AppliedAllowlist = {
   name: "jobs",
   entries: parseAllowlist(["*.example.org", "example.net"]),
 };
+
+/** The permissions of one entry on a host with these addresses, after `a.corp.example` has resolved to `resolved`. */
+function permissionsAfter(entry: string, resolved: string) {
+  const mesh = ["10.32.0.0/12", "fd00:1::/64"] as readonly string[] as readonly Prefix[];
+  const hostAddresses = ["172.17.0.1", "203.0.113.9", "10.32.0.1"] as readonly string[] as readonly Ip[];
+  const isOwn = (address: string) => hostAddresses.includes(address as Ip);
+  return permissionsOf(parseAllowlist([entry]))({
+    resolutions: [{ name: "a.corp.example", address: resolved as Ip }],
+    inMesh: () => [],
+    isOwn,
+    isPublic: (address) => !isOwn(address) && isPublicAddress(address, mesh),
+    isServer: (address) => isServerAddress(address, mesh),
+    hostAddresses,
+  });
+}
+
+test.each([
+  ...["203.0.113.1", "192.168.5.10", "10.1.2.3", "100.64.0.1", "fd05::1"].map((address) => [address, true] as const),
+  ...["169.254.169.254", "168.63.129.16", "100.100.100.200", "fd00:ec2::254", "fd20:ce::254", "64:ff9b::a9fe:a9fe"].map(
+    (metadata) => [metadata, false] as const,
+  ),
+  ...["127.0.0.1", "0.0.0.0", "::1", "fe80::1", "10.32.0.5", "10.32.0.1", "fd00:1::5"].map(
+    (address) => [address, false] as const,
+  ),
+])("a private name that resolves to %s allows it: %s", (address, isAllowed) => {
+  expect(permits(permissionsAfter("private:*.corp.example", address), address, undefined)).toBe(isAllowed);
+});
+
+test.each([
+  ["private:a.corp.example:443", "172.17.0.1", ["172.17.0.1/32 443"]],
+  ["private:a.corp.example:443", "203.0.113.9", ["203.0.113.9/32 443"]],
+  ["private:a.corp.example:443", "192.168.5.10", []],
+  ["private:b.corp.example:443", "172.17.0.1", []],
+  ["a.corp.example:443", "172.17.0.1", []],
+  ["host.docker.internal:80", "192.168.5.10", ["172.17.0.1/32 80", "203.0.113.9/32 80", "10.32.0.1/32 80"]],
+  ["host.containers.internal:80", "192.168.5.10", ["172.17.0.1/32 80", "203.0.113.9/32 80", "10.32.0.1/32 80"]],
+  ["*.docker.internal:80", "192.168.5.10", []],
+])("%s, after a response with %s, allows these addresses of the host: %j", (entry, resolved, expected) => {
+  expect(permissionsAfter(entry, resolved).networks.map(({ network, port }) => `${network} ${port}`)).toEqual(expected);
+});
 
 function screenOf(hadAllowlists = false, lists: readonly AppliedAllowlist[] = [own]) {
   const rows = [{ hostInterface: "job" }, { hostInterface: "free" }] as unknown as readonly [EndpointRow, EndpointRow];
@@ -160,6 +202,8 @@ test("an address of this host is permitted as a network, and a resolved address 
     inMesh: (name: string) => (name === "db" ? ["10.32.0.1", "10.32.0.5"] : []),
     isOwn: (address: string) => address === "10.32.0.1",
     isPublic: () => true,
+    isServer: () => true,
+    hostAddresses: [],
   };
   const { networks, addresses } = current(sources);
   expect(networks).toEqual([{ network: "10.32.0.1/32", port: 5432 }]);

@@ -4,7 +4,7 @@
  */
 import { isWildcard, matchesDomain } from "../../base/domain-pattern.ts";
 import { type Ip, prefixContains, prefixOf } from "../../base/ip.ts";
-import type { Allowlist, AppliedAllowlist } from "../containers/allowlist.ts";
+import type { Allowlist, AllowlistEntry, AppliedAllowlist } from "../containers/allowlist.ts";
 import type { RecordEntry } from "../containers/record-entry.ts";
 import { withoutDomain } from "../dns/answer.ts";
 import type { Resolution } from "../dns/resolutions.ts";
@@ -40,6 +40,17 @@ export function entryForNames(names: RecordEntry["names"], isService: boolean, d
   return short?.includes(".") ? best?.name : short;
 }
 
+/**
+ * The names that Docker and podman give the host in a container's /etc/hosts. They allow all addresses of the host,
+ * because the runtime chooses the address, and the container can edit that file.
+ */
+const hostNames: readonly string[] = ["host.docker.internal", "host.containers.internal"];
+
+/** Whether the entry may allow addresses of the host, so that `Sources.hostAddresses` matters. */
+export function mayAllowHost(entry: AllowlistEntry): boolean {
+  return "name" in entry && (entry.isPrivate === true || hostNames.includes(entry.name));
+}
+
 export interface Sources {
   /** The addresses of all replicas that have this name in the mesh. */
   readonly inMesh: (name: string) => readonly string[];
@@ -47,6 +58,10 @@ export interface Sources {
   /** For a network's list, the addresses of the containers that it binds. They may reach each other. */
   readonly neighbours?: readonly string[];
   readonly isPublic: (address: Ip) => boolean;
+  /** Whether a name with the prefix `private:` may allow the address. */
+  readonly isServer: (address: Ip) => boolean;
+  /** The host's addresses, without loopback and link-local ones. */
+  readonly hostAddresses: readonly Ip[];
   /** Whether the address is assigned to an interface of this host. */
   readonly isOwn: (address: string) => boolean;
 }
@@ -59,27 +74,36 @@ export function permissionsOf(allowlist: Allowlist): (sources: Sources) => Permi
   const networks = allowlist.filter((entry) => "network" in entry);
   const names = allowlist.filter((entry) => "name" in entry);
   const known = new WeakMap<Resolution, readonly Permit[]>();
-  return ({ inMesh, resolutions, neighbours = [], isPublic, isOwn }) => {
+  return ({ inMesh, resolutions, neighbours = [], isPublic, isServer, isOwn, hostAddresses }) => {
     const permitsOf = ({ name, address }: Resolution) =>
-      (isPublic(address) ? names.filter((entry) => matchesDomain(entry.name, name)) : []).map(({ port }) => ({
-        address,
-        port,
-      }));
+      names
+        .filter((entry) => matchesDomain(entry.name, name) && (entry.isPrivate ? isServer : isPublic)(address))
+        .map(({ port }) => ({ address, port }));
     // This is a plain loop because a DNS response waits for the result, and `flatMap` takes several times as long.
     const resolved: Permit[] = [];
+    const withheld: Resolution[] = [];
     for (const resolution of resolutions) {
       if (!known.has(resolution)) known.set(resolution, permitsOf(resolution));
-      for (const permit of known.get(resolution) ?? []) resolved.push(permit);
+      const own = known.get(resolution) ?? [];
+      if (own.length === 0) withheld.push(resolution);
+      for (const permit of own) resolved.push(permit);
     }
     // Any member can register names that match a wildcard, so only an exact name permits addresses in the mesh.
     const containers = names
       .filter(({ name }) => !isWildcard(name))
       .flatMap(({ name, port }) => inMesh(name).map((address) => ({ address, port })));
     const { own = [], others = [] } = Object.groupBy(containers, ({ address }) => (isOwn(address) ? "own" : "others"));
-    const ownNetworks = own.map(({ address, port }) => ({ network: prefixOf(address as Ip), port }));
+    const ofHost = names.filter(mayAllowHost).flatMap(({ name: pattern, port }) => {
+      const wasResolved = (own: Ip) =>
+        isServer(own) && resolutions.some(({ name, address }) => address === own && matchesDomain(pattern, name));
+      const allowed = hostNames.includes(pattern) ? hostAddresses : hostAddresses.filter(wasResolved);
+      return allowed.map((address) => ({ address, port }));
+    });
+    const ownNetworks = [...own, ...ofHost].map(({ address, port }) => ({ network: prefixOf(address as Ip), port }));
     return {
       networks: [...networks, ...ownNetworks],
       addresses: [...resolved, ...others, ...neighbours.map((address) => ({ address }))],
+      withheld,
     };
   };
 }

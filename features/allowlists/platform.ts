@@ -1,9 +1,12 @@
 /** Everything that allowlists need from the machine, apart from the kernel's reconciler. */
 import { forgetConnections } from "../../host/filter/tracked-connections.ts";
+import { listAddresses } from "../../host/netlink/address.ts";
 
 export interface AllowlistsPlatform {
   /** Deletes the conntrack entries of an address. @throws HOST_NETLINK_REFUSED */
   forgetConnections(address: string): Promise<void>;
+  /** Lists the addresses of all interfaces of the host, with their prefix lengths. @throws HOST_NETLINK_REFUSED */
+  listAddresses(): Promise<readonly { readonly address: string }[]>;
 }
 
-export const realAllowlistsPlatform: AllowlistsPlatform = { forgetConnections };
+export const realAllowlistsPlatform: AllowlistsPlatform = { forgetConnections, listAddresses };

@@ -30,6 +30,8 @@ export interface Permissions {
    * acquire an address after a DNS response has permitted it.
    */
   readonly addresses: readonly Permit[];
+  /** The addresses in the container's DNS responses that the list does not allow. They only explain denials. */
+  readonly withheld?: readonly { readonly name: string; readonly address: string }[] | undefined;
   /** The ranges in which a denied address may be that of a new container, which the list is about to allow. */
   readonly unsettled?: readonly Prefix[];
 }

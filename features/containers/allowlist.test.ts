@@ -8,6 +8,8 @@ test.each([
   ["API.Example.com.", { name: "api.example.com" }],
   ["*.example.org:443", { name: "*.example.org", port: 443 }],
   ["shop_db-1:5432", { name: "shop_db-1", port: 5432 }],
+  ["private:*.corp.example:443", { name: "*.corp.example", port: 443, isPrivate: true }],
+  ["private:5432", { name: "private", port: 5432 }],
   ["192.0.2.7", { network: "192.0.2.7/32" }],
   ["192.168.5.0/24:65535", { network: "192.168.5.0/24", port: 65_535 }],
   ["2001:DB8::1:22", { network: "2001:db8::1:22/128" }],
@@ -36,6 +38,10 @@ test.each([
   "2001:db8::/32:22",
   "[example.org]:80",
   "[::1",
+  "private:",
+  "private:db",
+  "private:192.168.5.0/24",
+  "private:private:example.org",
 ])("%s is refused with examples", (text) => expect(() => parseAllowlist([text])).toThrow(/invalid entry .* db:5432/));
 
 test("an empty label permits nothing, which differs from no label; too many entries are refused", () => {

@@ -16,7 +16,13 @@ export const egressLabel = "weave.egress";
 /** An empty allowlist forbids all outgoing connections. */
 export type Allowlist = readonly AllowlistEntry[];
 
-export type AllowlistEntry = ({ readonly name: DomainPattern } | { readonly network: Prefix }) & {
+interface NameEntry {
+  readonly name: DomainPattern;
+  /** The entry begins with `privatePrefix`, so it also allows the name's private addresses, and those of the host. */
+  readonly isPrivate?: boolean;
+}
+
+export type AllowlistEntry = (NameEntry | { readonly network: Prefix }) & {
   /** The TCP and UDP port. If absent, all protocols and ports are allowed. */
   readonly port?: number;
 };
@@ -32,6 +38,7 @@ export interface AppliedAllowlist extends AllowlistOwner {
  */
 export const entriesMax = 256;
 const portMax = 65_535;
+const privatePrefix = "private:";
 
 /**
  * Parses the entries of the label `weave.egress`, such as `*.example.org:443` and `[2001:db8::/32]:22`.
@@ -46,7 +53,7 @@ export function parseAllowlist(texts: readonly string[]): Allowlist {
     const entry = parseEntry(text);
     if (entry !== undefined) return entry;
     throw invalid(
-      `has the invalid entry ${shown(text)}. Use a name or a network without host bits, with an optional port: api.example.com, *.example.org:443, db:5432, 192.168.5.0/24, [2001:db8::1]:22`,
+      `has the invalid entry ${shown(text)}. Use a name or a network without host bits, with an optional port: api.example.com, *.example.org:443, private:mirror.example.com, db:5432, 192.168.5.0/24, [2001:db8::1]:22`,
     );
   });
 }
@@ -59,7 +66,7 @@ export function allowlistInLabel(value: string): Allowlist {
 /** Returns the canonical text of an entry, which `parseAllowlist` reads back. */
 export function formatEntry(entry: AllowlistEntry): string {
   const port = entry.port === undefined ? "" : `:${entry.port}`;
-  if ("name" in entry) return entry.name + port;
+  if ("name" in entry) return (entry.isPrivate ? privatePrefix : "") + entry.name + port;
   const address = ipOf(entry.network);
   const destination = prefixOf(address) === entry.network ? address : entry.network;
   return port !== "" && familyOf(address) === "IPv6" ? `[${destination}]${port}` : destination + port;
@@ -70,6 +77,7 @@ export function covers(wider: AllowlistEntry, entry: AllowlistEntry): boolean {
   if (wider.port !== undefined && wider.port !== entry.port) return false;
   if ("network" in wider && "network" in entry) return IpSet.of([wider.network]).covers(entry.network);
   if (!("name" in wider && "name" in entry)) return false;
+  if (entry.isPrivate && !wider.isPrivate) return false;
   return wider.name === entry.name || (isWildcard(wider.name) && matchesDomain(wider.name, entry.name));
 }
 
@@ -89,6 +97,13 @@ export function restrictionText(container: string, list: AllowlistOwner): string
 
 /** Returns undefined if the entry is invalid. */
 export function parseEntry(text: string): AllowlistEntry | undefined {
+  // A name without a dot is a container's, so `private:5432` is a port of the container `private`.
+  if (!text.startsWith(privatePrefix) || !text.includes(".")) return parseDestination(text);
+  const entry = parseDestination(text.slice(privatePrefix.length));
+  return entry !== undefined && "name" in entry ? { ...entry, isPrivate: true } : undefined;
+}
+
+function parseDestination(text: string): AllowlistEntry | undefined {
   // An IPv6 address with a port needs brackets, or the port would look like its last group (RFC 3986, 3.2.2).
   const [, bracketed, plain, digits] = /^(?:\[(.*:.*)\]|([^:]*))(?::(\d+))?$/.exec(text) ?? [];
   const destination = bracketed ?? plain ?? text;

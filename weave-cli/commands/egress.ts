@@ -8,6 +8,8 @@ const entries = {
   entries: [
     ["api.example.com", "the public addresses of this name"],
     ["*.example.org", "the public addresses of all names below example.org"],
+    ["private:mirror.example.com", "the private addresses of this name too, including the host's"],
+    ["host.docker.internal", "the container's host"],
     ["db", "the containers with this name"],
     ["192.168.5.0/24", "this network or address"],
     ["ENTRY:443", "only this TCP and UDP port"],

@@ -43,7 +43,10 @@ export function simulatedPlatform(site: SiteView, router: RouterView): Platform 
   const namespaceOf = async ({ netns }: { readonly netns: string }) => netns;
   const cniCheck = notModelled("the parsing of CNI calls");
   return {
-    allowlists: { forgetConnections: () => inKernel(() => {}) },
+    allowlists: {
+      forgetConnections: () => inKernel(() => {}),
+      listAddresses: async () => machine.addresses(),
+    },
     cni: {
       namespaceOf,
       macLeftByChain: cniCheck,
