@@ -4,7 +4,9 @@
  */
 import type { Input } from "../../base/input.ts";
 import type { Clock, Millis } from "../../base/time.ts";
+import { isClosed } from "../../host/containers/attachment.ts";
 import { addressesOn, type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import type { HostAllowlists } from "../containers/host-allowlists.ts";
 import type { EndpointsView } from "../feature.ts";
 import type { Check } from "./permissions.ts";
 import type { AllowlistsPlatform } from "./platform.ts";
@@ -12,6 +14,7 @@ import type { AllowlistsPlatform } from "./platform.ts";
 interface Deps {
   readonly clock: Pick<Clock, "now">;
   readonly endpoints: EndpointsView<EndpointRow>;
+  readonly lists: Pick<HostAllowlists, "isRestricted">;
   readonly platform: AllowlistsPlatform;
 }
 
@@ -28,13 +31,20 @@ export class AddressReuse {
   readonly #ended = new Map<string, { readonly checks: readonly Check[]; readonly until: Millis }>();
   /** The uses of an address (`useOf`) for which no conntrack entry of a previous user is left. */
   #cleared: ReadonlySet<string> = new Set();
+  /**
+   * The uses of an address by running containers that had no list, by port. If such a container becomes restricted, the
+   * conntrack entries are its own.
+   */
+  readonly #unrestricted = new Map<string, readonly string[]>();
 
   /** @param rows the interfaces of the containers that have an allowlist */
   constructor(deps: Deps, rows: Input<readonly EndpointRow[]>) {
     this.#deps = deps;
     this.#rows = rows;
     // This is no controller, because it must see a container that stops and starts again, however quickly.
-    deps.endpoints.watch(({ put }) => {
+    deps.endpoints.watch(({ put, removed }) => {
+      for (const { hostInterface } of removed) this.#unrestricted.delete(hostInterface);
+      this.#noteUnrestricted(put);
       if (this.#cleared.size > 0) this.#cleared = this.#cleared.intersection(this.#uses());
       if (this.#ended.size > 0) for (const address of put.flatMap(sourcesOf)) this.#ended.delete(address);
     });
@@ -43,6 +53,7 @@ export class AddressReuse {
   /** Keeps the conntrack entries of the present containers, which had their allowlists before this router started. */
   begin(): void {
     this.#cleared = this.#uses();
+    this.#noteUnrestricted(this.#deps.endpoints.all());
   }
 
   /**
@@ -52,7 +63,8 @@ export class AddressReuse {
    */
   async clearConnections(id: string): Promise<void> {
     const addresses = new Set(this.#rows.get().flatMap((row) => (idOf(row) === id ? sourcesOf(row) : [])));
-    const fresh = [...addresses].filter((address) => !this.#cleared.has(useOf(id, address)));
+    const own = this.#cleared.union(new Set([...this.#unrestricted.values()].flat()));
+    const fresh = [...addresses].filter((address) => !own.has(useOf(id, address)));
     await Promise.all(fresh.map((address) => this.#deps.platform.forgetConnections(address)));
     const cleared = new Set(fresh.map((address) => useOf(id, address)));
     this.#cleared = this.#cleared.union(cleared).intersection(this.#uses());
@@ -77,9 +89,20 @@ export class AddressReuse {
     return [...this.#ended.keys()];
   }
 
-  #uses(): ReadonlySet<string> {
-    return new Set(this.#rows.get().flatMap((row) => sourcesOf(row).map((address) => useOf(idOf(row), address))));
+  #noteUnrestricted(rows: readonly EndpointRow[]): void {
+    for (const row of rows) {
+      if (isClosed(row) || row.inside === undefined) this.#unrestricted.delete(row.hostInterface);
+      else if (!this.#deps.lists.isRestricted(row)) this.#unrestricted.set(row.hostInterface, usesOf(row));
+    }
   }
+
+  #uses(): ReadonlySet<string> {
+    return new Set(this.#rows.get().flatMap(usesOf));
+  }
+}
+
+function usesOf(row: EndpointRow): readonly string[] {
+  return sourcesOf(row).map((address) => useOf(idOf(row), address));
 }
 
 /** Returns an interface's source addresses: those in the mesh, and those on Docker's egress interface. */

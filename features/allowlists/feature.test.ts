@@ -5,6 +5,7 @@
 import { decode, encode } from "dns-packet";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Revision, Variable } from "../../base/input.ts";
+import type { TrackedConnection } from "../../host/filter/tracked-connections.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { parseAllowlist } from "../containers/allowlist.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
@@ -12,8 +13,10 @@ import { HostAllowlists } from "../containers/host-allowlists.ts";
 import { a, b, domain, MemoryMesh, rowOf } from "../containers/testing/memory-mesh.ts";
 import { MeshNames } from "../dns/mesh-names.ts";
 import { MemoryDnsPlatform, noHooks, noPaths } from "../dns/testing/memory-platform.ts";
+import { numberOf } from "../networks/network.ts";
 import { AllowlistEnforcer } from "./feature.ts";
 import { permits } from "./permissions.ts";
+import type { AllowlistsPlatform } from "./platform.ts";
 
 beforeEach(() => void vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] }));
 afterEach(() => void vi.useRealTimers());
@@ -61,9 +64,10 @@ async function launch(...adopted: EndpointRow[]) {
   const host = mesh.launch(a);
   host.table.put(adopted);
   const platform = new MemoryDnsPlatform();
+  const zone = { ...sites };
   platform.upstream = async (query) => {
     const { id, questions = [] } = decode(query);
-    const answers = questions.map(({ name }) => ({ type: "A" as const, name, ttl: 5, data: sites[name] as string }));
+    const answers = questions.map(({ name }) => ({ type: "A" as const, name, ttl: 5, data: zone[name] as string }));
     return encode({ type: "response", id, questions, answers });
   };
   const names: MeshNames = new MeshNames(
@@ -84,6 +88,11 @@ async function launch(...adopted: EndpointRow[]) {
   const kernel = modelKernel();
   const forgetConnections = vi.fn(async (_address: string) => {});
   const filterBridgedFrames = vi.fn(async () => {});
+  /** The model's connection table. */
+  const connections = new Set<TrackedConnection>();
+  const endConnections = vi.fn<AllowlistsPlatform["endConnections"]>(async ({ deniedAmong }) => {
+    for (const denied of deniedAmong([...connections])) connections.delete(denied);
+  });
   const stored = { get: () => undefined, existing: () => [] };
   const lists = new HostAllowlists({ ...host.context, table: host.table, stored, meshLists: new Variable(new Map()) });
   const allowlists: AllowlistEnforcer = new AllowlistEnforcer({
@@ -93,7 +102,12 @@ async function launch(...adopted: EndpointRow[]) {
     directory: host.directory,
     networksRead: async () => {},
     kernel: { ...host.context.kernel, set: kernel.set, changes: () => new Revision() },
-    platform: { forgetConnections, listAddresses: async () => [] },
+    platform: {
+      forgetConnections,
+      endConnections,
+      listAddresses: async () => [],
+      scanConnections: async (_addresses, visit) => visit([...connections]),
+    },
     names,
     domain,
     filterBridgedFrames,
@@ -108,6 +122,27 @@ async function launch(...adopted: EndpointRow[]) {
     mesh,
     kernel,
     allowlists,
+    zone,
+    lists,
+    endConnections,
+    connect(from: string, to: string) {
+      const [client, server] = [
+        { address: from, port: 40_000 },
+        { address: to, port: 443 },
+      ];
+      connections.add({ protocol: 6, client, seen: client, server, dialled: server } as TrackedConnection);
+    },
+    servers: () => Array.from(connections, ({ server }) => server.address),
+    edit: (container: string, change: { readonly add?: string[]; readonly remove?: string[] }) =>
+      allowlists.handlers["POST /v1/allowlists/edit"](
+        { container, add: [], remove: [], ...change },
+        undefined as never,
+      ),
+    /** Lets one minute pass, and runs the periodic tasks. */
+    async passMinute() {
+      await pass(60_000);
+      for (const task of [...allowlists.tasks, ...names.tasks]) await task.run();
+    },
     forgetConnections,
     filterBridgedFrames,
     cleared: () => forgetConnections.mock.calls.flat(),
@@ -262,4 +297,47 @@ test("while bridged frames are not filtered, new containers are refused but runn
   expect(host.warnings()).toEqual([expect.stringContaining("no br_netfilter")]);
   await expect(host.start(restricted("late", second, "a.example.com"))).rejects.toThrow("no br_netfilter");
   expect(await host.resolve(first, "a.example.com")).toBe(sites["a.example.com"]);
+});
+
+test("removing a name ends its connections and keeps those of other names, long after their addresses were replaced", async () => {
+  const host = await launch();
+  await host.start(restricted("job", first, "a.example.com", "b.example.com"));
+  for (const name of Object.keys(sites)) {
+    host.connect(first, await host.resolve(first, name));
+    host.zone[name] = "93.184.216.9";
+    await host.resolve(first, name);
+  }
+  host.connect(second, first);
+  for (let minute = 0; minute < 70; minute++) await host.passMinute();
+  await host.edit("job", { remove: ["a.example.com"] });
+  expect(host.servers()).toEqual([sites["b.example.com"], first]);
+});
+
+test("a removal waits for its check, which delays no DNS response and is repeated after a failure", async () => {
+  const host = await launch();
+  await host.start(restricted("job", first, "a.example.com", "198.51.100.1"));
+  await pass();
+  host.endConnections.mockClear();
+  await host.edit("job", { add: ["b.example.com"] });
+  expect(host.endConnections).not.toHaveBeenCalled();
+
+  host.connect(first, "198.51.100.1");
+  const check = Promise.withResolvers<void>();
+  host.endConnections.mockReturnValueOnce(check.promise);
+  const removal = host.edit("job", { remove: ["198.51.100.1"] });
+  await pass();
+  expect(await host.resolve(first, "b.example.com")).toBe(sites["b.example.com"]);
+  check.reject(new Error("busy"));
+  await expect(removal).rejects.toThrow("busy");
+  expect(host.servers()).toHaveLength(1);
+  await pass(1_000);
+  expect(host.servers()).toEqual([]);
+});
+
+test("a running container that gets a list keeps its conntrack entries when it gains an interface", async () => {
+  const host = await launch();
+  await host.start(rowOf("job", first));
+  host.lists.addNetwork("docker", { id: "1", network: "jobs", label: "" });
+  await host.start(rowOf("job", second, { interface: "eth1", network: numberOf("jobs") }));
+  expect(host.cleared()).toEqual([second]);
 });

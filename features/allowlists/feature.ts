@@ -33,10 +33,12 @@ import { resolutionsMax } from "../dns/resolutions.ts";
 import { ResolvedRules } from "../dns/resolved-rules.ts";
 import { type Feature, type FeatureContext, rowsOf } from "../feature.ts";
 import { numberOf } from "../networks/network.ts";
+import { retainConnected, retainEveryMs } from "../policy/resolved-addresses.ts";
 import { AddressReuse, sourcesOf } from "./address-reuse.ts";
 import type { AllowlistFacts } from "./decision.ts";
 import { allowlistHandlers } from "./edits.ts";
 import { followHostAddresses, type HostAddresses } from "./host-addresses.ts";
+import { Narrowing } from "./narrowing.ts";
 import { type Check, mayAllowHost, permissionsOf, type Sources } from "./permissions.ts";
 import type { AllowlistsPlatform } from "./platform.ts";
 import { AllowlistScreen, type ScreenDeps } from "./query-screen.ts";
@@ -101,6 +103,7 @@ export class AllowlistEnforcer implements Feature {
   readonly #resetRoute: Controller;
   readonly #bridgeChecks = new Revision();
   readonly #reuse: AddressReuse;
+  readonly #narrowing: Narrowing;
   /** The rules that were last sent to the kernel, by container id. */
   #plans: ReadonlyMap<string, Plan> = new Map();
   /** Caches `permissionsOf` for the entries of each list. */
@@ -144,7 +147,15 @@ export class AllowlistEnforcer implements Feature {
       apply: ({ range }) => setResetRoute(deps.kernel, range),
     });
     const everyMs = everyMsWhile(checkBridgesEveryMs, rows, ({ length }) => length > 0);
-    this.tasks = [{ everyMs, run: async () => this.#bridgeChecks.advance() }];
+    const retain = () => {
+      const resolving = rows.get().filter((row) => resolvedNames.of(row).all().length > 0);
+      return retainConnected(resolving, { ...deps, resolvedNames });
+    };
+    this.tasks = [
+      { everyMs, run: async () => this.#bridgeChecks.advance() },
+      { everyMs: everyMsWhile(retainEveryMs, rows, ({ length }) => length > 0), run: retain },
+    ];
+    this.#narrowing = new Narrowing({ ...deps, current: () => this.#plans, enforced: () => this.#applied() });
     this.#reuse = new AddressReuse(deps, rows);
     this.screen = new AllowlistScreen({ ...deps, listsOf: (row) => this.#restrictedOf(row)?.lists ?? [] }, (address) =>
       this.#hasRules(address),
@@ -152,7 +163,10 @@ export class AllowlistEnforcer implements Feature {
     this.handlers = allowlistHandlers({
       ...deps,
       assertEnforceable: (list) => this.#assertEnforceable(list.name, list, undefined),
-      applied: () => this.#applied(),
+      applied: async () => {
+        await this.#applied();
+        await this.#narrowing.controller.applied();
+      },
     });
     const problem = () => describeGaps(this.#restricted.get());
     deps.barrier.track({
@@ -168,6 +182,8 @@ export class AllowlistEnforcer implements Feature {
   async begin(): Promise<void> {
     this.#reuse.begin();
     await this.#start();
+    // The launch does not wait for this check, which reads the whole connection table.
+    void this.#narrowing.controller.start();
     this.screen.begin();
   }
 
@@ -261,13 +277,14 @@ export class AllowlistEnforcer implements Feature {
     return isRunning || this.#reuse.endedChecks(address) !== undefined;
   }
 
-  #write(): Promise<void> {
+  async #write(): Promise<void> {
     const before = this.#plans;
     this.#plans = new Map(Array.from(this.#restricted.get(), ([id, one]) => [id, this.#plan(one, before.get(id))]));
     for (const [id, plan] of before) if (this.#plans.get(id)?.rows !== plan.rows) this.#reuse.release(plan);
     this.#reportOwnNetworks();
     const protection = this.#plans.size > 0 ? { protection: `the rules of the label ${egressLabel}` } : {};
-    return this.#deps.kernel.set(this.name, { ...protection, tables: allowlistTables([...this.#plans.values()]) });
+    await this.#deps.kernel.set(this.name, { ...protection, tables: allowlistTables([...this.#plans.values()]) });
+    this.#narrowing.noteWritten(this.#plans);
   }
 
   /** Computes a container's rules in O(its addresses). If nothing has changed, it returns `before`. */

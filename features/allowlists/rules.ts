@@ -18,7 +18,18 @@ import {
   stageChains,
   type TableSpec,
 } from "../../host/kernel/state.ts";
-import { accept, decide, drop, type Element, goto, match, type Rule, set } from "../../host/nftables/rules.ts";
+import {
+  accept,
+  decide,
+  drop,
+  type Element,
+  goto,
+  hasLabel,
+  lacksLabel,
+  match,
+  type Rule,
+  set,
+} from "../../host/nftables/rules.ts";
 import { addressType } from "../../host/nftables/types.ts";
 import { errorRules, reject, rejectionChains, rejectionSets, rejectRetransmission } from "./rejection.ts";
 
@@ -56,9 +67,15 @@ export interface OwnRules {
   readonly sets: readonly SetSpec[];
 }
 
+/**
+ * The bit number of the conntrack label that the router sets on established connections that a list denies. Each of
+ * their packets passes the client's lists again, so a UDP flow recovers when its entry is added back.
+ */
+export const deniedLabel = 107;
+
 const fields = {
-  IPv4: { version: 4, source: "ip saddr", dialled: "ct original ip daddr" },
-  IPv6: { version: 6, source: "ip6 saddr", dialled: "ct original ip6 daddr" },
+  IPv4: { version: 4, source: "ip saddr", client: "ct original ip saddr", dialled: "ct original ip daddr" },
+  IPv6: { version: 6, source: "ip6 saddr", client: "ct original ip6 saddr", dialled: "ct original ip6 daddr" },
 } as const;
 const dialledPort = "ct original proto-dst";
 const hasPorts = match("meta l4proto", "==", ["tcp", "udp"]);
@@ -182,9 +199,16 @@ const fromSenders = (next: string): readonly Rule[] =>
     ]),
   );
 
+const deniedReplies: readonly Rule[] = [anyBridge, egressBridge].map((bridge) => [
+  match("oifname", "==", bridge),
+  hasLabel(deniedLabel),
+  match("ct direction", "==", "reply"),
+  goto("denied_reply"),
+]);
+
 const packetChains: readonly ChainSpec[] = [
   ...stageChains({
-    forward_access: fromSenders("judged"),
+    forward_access: [...deniedReplies, ...fromSenders("judged")],
     input_access: fromSenders("to_host"),
     output_access: errorRules((family) => set(sendersOf(family))),
   }),
@@ -201,9 +225,13 @@ const packetChains: readonly ChainSpec[] = [
     ],
   },
   {
+    name: "denied_reply",
+    rules: ipFamilies.map((family) => [decide(fields[family].client, set(`chains${fields[family].version}`))]),
+  },
+  {
     name: "judged",
     rules: [
-      [match("ct state", "==", ["established", "related"]), accept],
+      [match("ct state", "==", ["established", "related"]), lacksLabel(deniedLabel), accept],
       ...linkMaintenance,
       ...ipFamilies.map((family) => [decide(fields[family].source, set(`chains${fields[family].version}`))]),
       [refuse],

@@ -46,6 +46,8 @@ export interface EstablishedDeps extends Pick<FeatureContext, "clock" | "event">
   reversed(): void;
 }
 
+type ServiceDeps = Pick<EstablishedDeps, "isServiceAddress">;
+
 export class EstablishedConnections {
   readonly #deps: EstablishedDeps;
   #cancelCorrections: readonly (() => void)[] = [];
@@ -165,14 +167,14 @@ function forbiddenBy(judge: Judge): (connection: TrackedConnection) => boolean {
  * Aborts the containers' sockets of TCP connections, in batches, so that the programs at both ends see a reset. Where
  * that fails, the connection hangs instead.
  */
-class Resets {
+export class Resets {
   readonly #rows: readonly EndpointRow[];
-  readonly #deps: EstablishedDeps;
+  readonly #deps: ServiceDeps;
   readonly #addresses = new Set<string>();
   /** Each connection of the batch as its client sees it, and as its server sees it. */
   readonly #ends = new Set<string>();
 
-  constructor(rows: readonly EndpointRow[], deps: EstablishedDeps) {
+  constructor(rows: readonly EndpointRow[], deps: ServiceDeps) {
     this.#rows = rows;
     this.#deps = deps;
   }
@@ -216,7 +218,7 @@ class Resets {
 function scanTranslated(
   netns: string,
   protocol: number,
-  { isServiceAddress }: EstablishedDeps,
+  { isServiceAddress }: ServiceDeps,
   visit: Visitor<ContainerSocket>,
 ): Promise<void> {
   const keyOf = (local: End, remote: End) => `${textOf(local)} ${textOf(remote)}`;

@@ -46,6 +46,7 @@ import { type ObjectsRead, readObjects } from "./objects/read-objects.ts";
 import { judgedAddresses } from "./pod-interface.ts";
 import { endsMeant, namedEndView, nodeStatusView, policyAppliedView, policyStatusView } from "./policy-view.ts";
 import { protectionFinder } from "./protection.ts";
+import { retainEveryMs } from "./resolved-addresses.ts";
 import { type DomainPolicies, keysTestedBy } from "./selected-labels.ts";
 import { hostsOfPods } from "./selections.ts";
 import { refuseServiceRange } from "./service-range.ts";
@@ -65,11 +66,6 @@ export interface PolicyOptions {
 
 /** How often br_netfilter is checked. The kernel does not announce that another program has unloaded it. */
 const checkBridgesEveryMs: Millis = 1_000;
-/**
- * How often the router postpones the expiry of addresses from DNS responses to which containers are still connected.
- * This is well within the time for which the DNS server keeps an address that a later response has superseded.
- */
-const retainEveryMs: Millis = 60_000;
 
 export class HostPolicy {
   readonly name = "policy";

@@ -6,7 +6,7 @@ import { isWildcard, matchesDomain } from "../../base/domain-pattern.ts";
 import type { Input } from "../../base/input.ts";
 import type { Ip } from "../../base/ip.ts";
 import { getOrCreate } from "../../base/maps.ts";
-import type { Clock } from "../../base/time.ts";
+import type { Clock, Millis } from "../../base/time.ts";
 import type { DirectoryView } from "../containers/directory.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
 import type { ResolvedNames } from "../dns/resolved-names.ts";
@@ -39,6 +39,11 @@ interface Deps {
 type Resolved = NonNullable<Cluster["resolved"]>;
 
 const nothing: Resolved = new Map();
+/**
+ * How often the router postpones the expiry of addresses from DNS responses to which containers are still connected.
+ * This is well within the time for which the DNS server keeps an address that a later response has superseded.
+ */
+export const retainEveryMs: Millis = 60_000;
 
 export class ResolvedAddresses {
   readonly #deps: Deps;
@@ -100,24 +105,10 @@ export class ResolvedAddresses {
     return this.#last;
   }
 
-  /**
-   * Postpones the expiry of the resolved addresses to which containers are still connected. A change of a policy
-   * makes the rules check connections again (established.ts), so an address must stay permitted while a connection
-   * uses it.
-   * @throws HOST_NETLINK_REFUSED
-   */
-  async retainConnected(rows: readonly EndpointRow[]): Promise<void> {
-    const clients = new Set(rows.flatMap(judgedAddresses).filter((address) => this.#last.has(address)));
-    if (clients.size === 0) return;
-    const { responses, clock, platform } = this.#deps;
-    const serversOf = new Map(Array.from(clients, (client) => [client, new Set<string>()]));
-    await platform.scanConnections(clients, (connections) => {
-      for (const { client, server } of connections) serversOf.get(client.address)?.add(server.address);
-    });
-    for (const row of rows) {
-      const servers = new Set(judgedAddresses(row).flatMap((address) => [...(serversOf.get(address) ?? [])]));
-      if (servers.size > 0) responses.resolvedNames.of(row).retain(clock.now(), servers);
-    }
+  /** Calls `retainConnected` for the containers that have addresses for a rule. @throws HOST_NETLINK_REFUSED */
+  retainConnected(rows: readonly EndpointRow[]): Promise<void> {
+    const clients = rows.filter((row) => judgedAddresses(row).some((address) => this.#last.has(address)));
+    return retainConnected(clients, { ...this.#deps, resolvedNames: this.#deps.responses.resolvedNames });
   }
 
   /**
@@ -158,6 +149,28 @@ export class ResolvedAddresses {
 
   #isCounted({ name, address }: NamedAddress): boolean {
     return this.#patterns.some((pattern) => matchesDomain(pattern, name)) && this.#deps.responses.isPublic(address);
+  }
+}
+
+/**
+ * Postpones the expiry of the resolved addresses to which these containers are still connected. A change of a policy or
+ * an allowlist makes the router check connections again, so an address must stay permitted while a connection uses it.
+ * @throws HOST_NETLINK_REFUSED
+ */
+export async function retainConnected(
+  rows: readonly EndpointRow[],
+  { resolvedNames, clock, platform }: Pick<Deps, "clock" | "platform"> & Pick<Responses, "resolvedNames">,
+): Promise<void> {
+  const clients = new Set(rows.flatMap(judgedAddresses));
+  if (clients.size === 0) return;
+  const serversOf = new Map(Array.from(clients, (client) => [client, new Set<string>()]));
+  await platform.scanConnections(clients, (connections) => {
+    for (const { client, server, dialled } of connections)
+      serversOf.get(client.address)?.add(server.address).add(dialled.address);
+  });
+  for (const row of rows) {
+    const servers = new Set(judgedAddresses(row).flatMap((address) => [...(serversOf.get(address) ?? [])]));
+    if (servers.size > 0) resolvedNames.of(row).retain(clock.now(), servers);
   }
 }
 

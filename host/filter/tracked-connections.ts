@@ -174,17 +174,20 @@ function connectionIn(entry: Message): TrackedConnection {
 }
 
 /**
- * Sets one label of each connection and clears another, in one step. A connection that had these labels when it was
+ * Sets one label of each connection, and optionally clears another in the same step. A connection that had these labels when it was
  * scanned is skipped.
  * @throws HOST_NETLINK_REFUSED
  */
 export function relabelConnections(
   connections: readonly TrackedConnection[],
-  { set, clear }: { readonly set: number; readonly clear: number },
+  { set, clear }: { readonly set: number; readonly clear?: number },
 ): Promise<void> {
   const labels = labelBits([set]);
-  const mask = labelBits([set, clear]);
-  const outdated = connections.filter(({ entry }) => !hasLabel(entry, set) || hasLabel(entry, clear));
+  const cleared = clear === undefined ? [] : [clear];
+  const mask = labelBits([set, ...cleared]);
+  const outdated = connections.filter(
+    ({ entry }) => !hasLabel(entry, set) || cleared.some((label) => hasLabel(entry, label)),
+  );
   return send("label", outdated, (to, { entry: { family, attributes } }) => {
     to.begin(CT_NEW, NLM_F_REQUEST | NLM_F_ACK, family);
     to.bytes(CTA.TUPLE_ORIG | NLA_F_NESTED, attributes.bytes(CTA.TUPLE_ORIG) as Buffer);

@@ -40,9 +40,9 @@ const table = {
   ctNetlink: {
     name: "CONFIG_NF_CT_NETLINK",
     module: "nf_conntrack_netlink",
-    loss: "policies cannot end established connections",
+    loss: "policies and allowlists cannot end established connections",
   },
-  labels: { name: "CONFIG_NF_CONNTRACK_LABELS", loss: "the policies of weave policy apply do not work" },
+  labels: { name: "CONFIG_NF_CONNTRACK_LABELS", loss: "allowlists and the policies of weave policy apply do not work" },
   zones: {
     name: "CONFIG_NF_CONNTRACK_ZONES",
     loss: "a container that floods the DNS server can make other containers lose queries",

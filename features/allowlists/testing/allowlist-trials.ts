@@ -16,7 +16,7 @@ import {
   trials,
 } from "../../../host/testing/packet-bench.ts";
 import { interfaceTable, martiansTable, resolverTable } from "../../containers/allowlist-guards.ts";
-import { allowlistTables, ownRules } from "../rules.ts";
+import { allowlistTables, deniedLabel, ownRules } from "../rules.ts";
 
 /** The prefixes of each family's addresses. The number of a machine ends its address. */
 const families = [
@@ -30,6 +30,8 @@ const hostIn = (network: Parameters<typeof both>[0]) => families.map((family) =>
 
 /** The number of an address of `job` to which the host's route leads elsewhere. */
 const unrouted = 20;
+/** A packet from this port gives its connection the label that the router sets on denied connections. */
+const labelledPort = 777;
 const tcpFlags = { ack: 0x10, synAndFin: 0x03 };
 
 /** `job` is 2, and `other` 3; both have an allowlist, and a row of each has 6. `free` is 4, and has none. */
@@ -48,7 +50,9 @@ const layout: Layout = {
   script: `sysctl -qw net.bridge.bridge-nf-call-iptables=1 net.bridge.bridge-nf-call-ip6tables=1 net.ipv6.icmp.ratemask=255
     ip route add 10.32.0.${unrouted} via 203.0.113.9; ip route add fd00::${unrouted} via 2001:db8::9
     nft 'table ip docker_dns { chain redirected { type nat hook prerouting priority -100
-      ip daddr 192.168.5.7 udp dport 53 dnat to ${linkLocalAddress}; }; }'`,
+      ip daddr 192.168.5.7 udp dport 53 dnat to ${linkLocalAddress}; }; }'
+    nft 'table inet router { chain denying { type filter hook prerouting priority -150
+      th sport ${labelledPort} ct label set ${deniedLabel}; }; }'`,
 };
 
 const job = ownRules("job", [
@@ -173,6 +177,44 @@ function trialsIn({ mesh, egress, outside, lan, bits }: Family) {
   ];
 }
 
+/** The trials of established connections that the router has labelled as denied. */
+function labelledTrialsIn({ mesh, egress, outside, lan }: Family) {
+  const call: Packet = { from: "job", source: `${mesh}2`, target: `${outside}7`, port: 80 };
+  return [
+    ...[call, { ...call, from: "gateway", source: `${egress}2` }].flatMap((allowed) => {
+      const labelled = { ...allowed, sourcePort: labelledPort };
+      const reply = { ...replyTo(labelled, "eth0"), after: [labelled] };
+      return trials(`a reply to ${allowed.source} after its entry was added back`, reply, allowed.from);
+    }),
+    ...[`${mesh}2`, `${egress}2`].flatMap((source) => {
+      // The connection begins by a path that no list applies to, as if it had been allowed earlier.
+      const begun: Packet = { from: "eth0", source, target: `${lan}9`, sourcePort: labelledPort };
+      const reply = replyTo(begun, "eth0");
+      const next = { ...begun, from: source === `${mesh}2` ? "job" : "gateway" };
+      const unlabelled = { ...begun, sourcePort: 999 };
+      const opened: Packet = { ...begun, protocol: "tcp", tcpFlags: tcpFlags.ack };
+      const segment: Packet = { ...reply, protocol: "tcp", tcpFlags: tcpFlags.ack };
+      return [
+        ...trials(
+          `a reply on another connection of ${source}`,
+          { ...replyTo(unlabelled, "eth0"), after: [unlabelled] },
+          next.from,
+        ),
+        ...trials(`a segment on a denied connection of ${source}`, { ...segment, after: [opened] }, "refused"),
+        ...trials(`a reply on a denied connection of ${source}`, { ...reply, after: [begun] }, "refused"),
+        ...trials(`${source} continues a denied connection`, { ...next, after: [begun, reply] }, "refused"),
+      ];
+    }),
+    ...[`${mesh}5`, `${egress}4`].flatMap((target) =>
+      trials(
+        `a shared address continues a denied connection to ${target}`,
+        { ...call, source: `${mesh}6`, target, sourcePort: labelledPort },
+        "dropped",
+      ),
+    ),
+  ];
+}
+
 const query: Packet = { from: "job", source: "10.32.0.2", target: linkLocalAddress, port: 53 };
 const ofHost: Packet = { from: "host", source: "172.18.0.1", target: "172.18.0.2" };
 const solicitation: Packet = {
@@ -294,7 +336,11 @@ const inside = [
 
 export const allowlistSetUps: readonly SetUp[] = [
   {
-    ...setUpOf("allowlists", layout, tables, [...families.flatMap(trialsIn), ...onLink]),
+    ...setUpOf("allowlists", layout, tables, [
+      ...families.flatMap(trialsIn),
+      ...families.flatMap(labelledTrialsIn),
+      ...onLink,
+    ]),
     isJudged: (rule) => !forgetting.includes(rule) && !other.chains.some(({ rules }) => rules.includes(rule)),
   },
   setUpOf("a container with an allowlist", container, [resolverTable, martiansTable, interfaceTable([101])], inside),

@@ -282,6 +282,13 @@ const subjects: readonly Subject[] = [
     name: "allowlists",
     setUps: allowlistSetUps,
     harmless: {
+      "the match lets other packets take the early exit": [
+        /^forward_access: \[oifname \S+\] connectionLabel /,
+        /^output_access: \[meta l4proto icmp(v6)?\] /,
+      ],
+      "the next rule rejects TCP too, and the bench does not tell its ICMP error from a reset": [
+        /^rejected: .*ct status != dnat.* tcp reset/,
+      ],
       "only SCTP differs, which the bench does not send": [/^job: .*\[meta l4proto tcp,udp\] ct original /],
       "a receiver ignores neighbour discovery with another hop limit, and no router forwards these sources": [
         /^sources: .*\[ip6 hoplimit 255\]/,

@@ -45,6 +45,8 @@ export function simulatedPlatform(site: SiteView, router: RouterView): Platform 
   return {
     allowlists: {
       forgetConnections: () => inKernel(() => {}),
+      endConnections: () => inKernel(() => {}),
+      scanConnections: nothing,
       listAddresses: async () => machine.addresses(),
     },
     cni: {
