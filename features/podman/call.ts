@@ -146,7 +146,8 @@ export function networkOf(given: Fields): PodmanNetwork {
 export function runtimeNetworkOf(given: Fields): RuntimeNetwork {
   const { id = "", name = defaultNetworkName, options, labels } = read(NetworkJson, given);
   const label = labels[egressLabel];
-  return { id, network: options.network ?? name, label: label === undefined ? undefined : String(label) };
+  if (label !== undefined && typeof label !== "string") throw wrongValue(egressLabel, label, "a string");
+  return { id, network: options.network ?? name, label };
 }
 
 /**
