@@ -313,6 +313,18 @@ test("removing a name ends its connections and keeps those of other names, long 
   expect(host.servers()).toEqual([sites["b.example.com"], first]);
 });
 
+test("removing a neighbour from a container's own list ends the connection, although the network's list allows it", async () => {
+  const host = await launch();
+  const network = numberOf("jobs");
+  host.lists.addNetwork("docker", { id: "1", network: "jobs", label: "" });
+  await host.start(rowOf("db", second, { network }));
+  await host.start({ ...restricted("job", first, second), network });
+  await pass();
+  host.connect(first, second);
+  await host.edit("job", { remove: [second] });
+  expect(host.servers()).toEqual([]);
+});
+
 test("a removal waits for its check, which delays no DNS response and is repeated after a failure", async () => {
   const host = await launch();
   await host.start(restricted("job", first, "a.example.com", "198.51.100.1"));

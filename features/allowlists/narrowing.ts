@@ -2,13 +2,14 @@
  * Decides when the established connections of a container must be checked against its allowlists, and which of them
  * the lists deny (features/allowlists/README.md#ending-denied-connections).
  */
+import { allowlistName } from "../../api/allowlists.ts";
 import { type Cidr, cidrContains, parseIpv4 } from "../../base/address.ts";
 import type { Controller } from "../../base/controller.ts";
 import { Revision } from "../../base/input.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { ipProtocols, type TrackedConnection } from "../../host/filter/tracked-connections.ts";
-import { type Allowlist, formatEntry } from "../containers/allowlist.ts";
+import { type AppliedAllowlist, formatEntry } from "../containers/allowlist.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { FeatureContext } from "../feature.ts";
 import { type Check, permits } from "./permissions.ts";
@@ -60,7 +61,7 @@ export class Narrowing {
    * added and removed in between. Nothing is stored, so a router checks all containers after its first write.
    */
   noteWritten(containers: Containers): void {
-    const listsOf = (container: Checked | undefined) => container?.checks.map(({ list }) => list.entries) ?? [];
+    const listsOf = (container: Checked | undefined) => container?.checks.map(({ list }) => list) ?? [];
     const narrowed = [...containers].flatMap(([id, now]) =>
       isNarrower(listsOf(now), listsOf(this.#written.get(id))) ? id : [],
     );
@@ -88,11 +89,16 @@ export class Narrowing {
   }
 }
 
-/** Whether the lists `now` may deny something that the lists `before` allowed. No lists allow everything. */
-function isNarrower(now: readonly Allowlist[], before: readonly Allowlist[]): boolean {
-  const textsOf = (list: Allowlist) => new Set(list.map(formatEntry));
-  const hasAllOf = (list: Allowlist, earlier: Allowlist) => textsOf(list).isSupersetOf(textsOf(earlier));
-  return now.some((list) => !before.includes(list) && !before.some((earlier) => hasAllOf(list, earlier)));
+/**
+ * Whether a container has gained a list, or one of its lists has lost an entry. Each list is compared only with its own
+ * earlier version, because a network's list allows the network's containers in addition to its entries.
+ */
+function isNarrower(now: readonly AppliedAllowlist[], before: readonly AppliedAllowlist[]): boolean {
+  const textsOf = ({ entries }: AppliedAllowlist) => new Set(entries.map(formatEntry));
+  const hasAllOf = (list: AppliedAllowlist, earlier: AppliedAllowlist) =>
+    allowlistName(list) === allowlistName(earlier) &&
+    (list.entries === earlier.entries || textsOf(list).isSupersetOf(textsOf(earlier)));
+  return now.some((list) => !before.some((earlier) => hasAllOf(list, earlier)));
 }
 
 /** Returns a test for whether a list denies a connection that one of these containers began. It caches the verdicts. */
