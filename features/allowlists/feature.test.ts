@@ -5,6 +5,7 @@
 import { decode, encode } from "dns-packet";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { Revision, Variable } from "../../base/input.ts";
+import type { RestrictionKind } from "../../base/restriction-kinds.ts";
 import type { TrackedConnection } from "../../host/filter/tracked-connections.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { parseAllowlist } from "../containers/allowlist.ts";
@@ -146,6 +147,7 @@ async function launch(...adopted: EndpointRow[]) {
     forgetConnections,
     filterBridgedFrames,
     cleared: () => forgetConnections.mock.calls.flat(),
+    failures: (kind: RestrictionKind) => host.context.barrier.failures(kind).map(({ reason }) => reason),
     warnings: () => host.controllers.warnings().map(({ text }) => text),
     stop: (row: EndpointRow) => host.table.remove([row.hostInterface]),
     start(row: EndpointRow) {
@@ -344,6 +346,14 @@ test("a removal waits for its check, which delays no DNS response and is repeate
   expect(host.servers()).toHaveLength(1);
   await pass(1_000);
   expect(host.servers()).toEqual([]);
+});
+
+test("a host that cannot end the denied connections does not count as enforcing its allowlists", async () => {
+  const host = await launch();
+  await host.start(restricted("job", first, "198.51.100.1"));
+  host.endConnections.mockRejectedValue(new Error("busy"));
+  await expect(host.edit("job", { remove: ["198.51.100.1"] })).rejects.toThrow("busy");
+  expect([host.failures("allowlists"), host.failures("policies")]).toEqual([["busy"], []]);
 });
 
 test("a running container that gets a list keeps its conntrack entries when it gains an interface", async () => {

@@ -27,7 +27,7 @@ export function followHostAddresses({ controllers, kernel, platform }: Deps, isN
   const controller = controllers.add({
     name: "the host's addresses in allowlists",
     warningKind: "policy",
-    enforces: ["policies"],
+    enforces: ["allowlists"],
     inputs: { due: derived({ isNeeded, changes }, ({ isNeeded, changes }) => isNeeded && changes) },
     async apply({ due }) {
       const listed = due === false ? [] : await platform.listAddresses();

@@ -50,7 +50,7 @@ export class Narrowing {
     this.controller = deps.controllers.add({
       name: "the check that ends the connections that allowlists deny",
       warningKind: "policy",
-      enforces: ["policies"],
+      enforces: ["allowlists"],
       inputs: { due: this.#due },
       apply: () => this.#stale.size > 0 && this.#check(),
     });
