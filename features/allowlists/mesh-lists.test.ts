@@ -269,6 +269,7 @@ test.each([
   ["a higher level and another network's scope", needing("network/other"), "containers"],
   ["an unknown field", { ...version, except: [] }, "network/ci"],
   ["an unknown kind of entry", { ...version, entries: ["a.example", "!b.example"] }, "network/ci"],
+  ["an entry without a canonical form", { ...version, entries: ["private:db."] }, "network/ci"],
   ["too many entries", { ...version, entries: Array(entriesMax + 1).fill("a.example") }, "network/ci"],
   ["no object", null, "network/ci"],
 ])("a record with %s empties the list of its network until an admin replaces it", async (_, json, scope) => {

@@ -40,6 +40,7 @@ test.each([
   "[::1",
   "private:",
   "private:db",
+  "private:db.",
   "private:192.168.5.0/24",
   "private:private:example.org",
 ])("%s is refused with examples", (text) => expect(() => parseAllowlist([text])).toThrow(/invalid entry .* db:5432/));

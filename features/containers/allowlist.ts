@@ -100,7 +100,8 @@ export function parseEntry(text: string): AllowlistEntry | undefined {
   // A name without a dot is a container's, so `private:5432` is a port of the container `private`.
   if (!text.startsWith(privatePrefix) || !text.includes(".")) return parseDestination(text);
   const entry = parseDestination(text.slice(privatePrefix.length));
-  return entry !== undefined && "name" in entry ? { ...entry, isPrivate: true } : undefined;
+  // Test the parsed name too, because it has lost a trailing dot.
+  return entry !== undefined && "name" in entry && entry.name.includes(".") ? { ...entry, isPrivate: true } : undefined;
 }
 
 function parseDestination(text: string): AllowlistEntry | undefined {
