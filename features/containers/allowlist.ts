@@ -24,7 +24,7 @@ interface NameEntry {
 
 export type AllowlistEntry = (NameEntry | { readonly network: Prefix }) & {
   /** The TCP and UDP port. If absent, all protocols and ports are allowed. */
-  readonly port?: number;
+  readonly port?: number | undefined;
 };
 
 /** A list, and whose it is. */
@@ -79,6 +79,15 @@ export function covers(wider: AllowlistEntry, entry: AllowlistEntry): boolean {
   if (!("name" in wider && "name" in entry)) return false;
   if (entry.isPrivate && !wider.isPrivate) return false;
   return wider.name === entry.name || (isWildcard(wider.name) && matchesDomain(wider.name, entry.name));
+}
+
+/**
+ * Whether the list has what a denied flow lacked.
+ * @param wanted the entry that would have allowed the flow
+ * @param isQuery whether the flow is a DNS query, which an entry for the name allows whatever its port is
+ */
+export function hasEntryFor(list: Allowlist, wanted: AllowlistEntry, isQuery: boolean): boolean {
+  return list.some((entry) => covers(entry, isQuery ? { ...wanted, port: entry.port } : wanted));
 }
 
 /** Returns the shell command that adds an entry to a list. For a list of the mesh, it must run on an admin. */

@@ -4,9 +4,9 @@
  */
 import { type AllowlistOwner, allowlistName, type MissingEntry } from "../../api/allowlists.ts";
 import type { FlowView, MissingEntryView } from "../../api/mesh-map.ts";
-import { type AppliedAllowlist, allowCommand, covers, parseEntry } from "../containers/allowlist.ts";
+import { type AppliedAllowlist, allowCommand, hasEntryFor, parseEntry } from "../containers/allowlist.ts";
 
-type Denied = Pick<FlowView, "missing">;
+type Denied = Pick<FlowView, "missing" | "protocol">;
 
 /** Whether the item is safe to put into a command. Containers choose their queries, and other hosts their records. */
 export function isValidMissing({ name, entry }: MissingEntry): boolean {
@@ -24,14 +24,14 @@ export function verdictLacking(entries: readonly MissingEntry[]): Pick<FlowView,
 export function stateUpdater(lists: readonly AppliedAllowlist[]): <Flow extends Denied>(flow: Flow) => Flow {
   const keyOf = (list: AllowlistOwner) => `${list.scope} ${allowlistName(list)}`;
   const byOwner = new Map(lists.map((list) => [keyOf(list), list]));
-  const stateOf = (missing: MissingEntry): MissingEntryView["state"] => {
+  const stateOf = (missing: MissingEntry, { protocol }: Denied): MissingEntryView["state"] => {
     const list = byOwner.get(keyOf(missing));
     const wanted = parseEntry(missing.entry);
     if (list === undefined) return "gone";
-    return wanted && list.entries.some((entry) => covers(entry, wanted)) ? "added" : "missing";
+    return wanted && hasEntryFor(list.entries, wanted, protocol === "dns") ? "added" : "missing";
   };
   return (flow) =>
-    flow.missing ? { ...flow, missing: flow.missing.map((item) => ({ ...item, state: stateOf(item) })) } : flow;
+    flow.missing ? { ...flow, missing: flow.missing.map((item) => ({ ...item, state: stateOf(item, flow) })) } : flow;
 }
 
 /** Adds the command for each entry that is still missing. */

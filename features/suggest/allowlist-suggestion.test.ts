@@ -75,3 +75,9 @@ test("each list keeps its entries, and gains only what it has denied and still l
     omitted: [{ port: 53, reason: "dns-server" }],
   });
 });
+
+test("a denied query does not widen the entry with a port that the user has added for it", () => {
+  const own = { scope: "container", name: "job", entries: allowlistInLabel("a.example.com:443") } as const;
+  const flows = [{ ...denial("a.example.com", null, own), protocol: "dns" }];
+  expect(allowlistSuggestionOf(recordOf(flows), [own], mesh).lists).toMatchObject([{ added: [] }]);
+});

@@ -2,13 +2,7 @@
 import type { AllowlistOwner } from "../../api/allowlists.ts";
 import type { FlowRecordView, RecordedFlowView } from "../../api/mesh-map.ts";
 import type { AllowlistSuggestionView, SuggestedListView } from "../../api/policy-suggestion.ts";
-import {
-  type AllowlistEntry,
-  type AppliedAllowlist,
-  covers,
-  formatEntry,
-  parseEntry,
-} from "../containers/allowlist.ts";
+import { type AppliedAllowlist, formatEntry, hasEntryFor, parseEntry } from "../containers/allowlist.ts";
 import { resolverPort } from "../policy/compiler/frame.ts";
 import { type Connection, connectionsIn, type End, lookupsIn, type Mesh, serviceOf } from "./connections.ts";
 import { entriesOf, type Naming, unlistedNames } from "./egress-label.ts";
@@ -16,7 +10,7 @@ import { peerOf } from "./peers.ts";
 import { clusterOf, type Workload } from "./services.ts";
 import { isResolverQuery } from "./suggestion.ts";
 
-type Addition = SuggestedListView["added"][number];
+type Addition = SuggestedListView["added"][number] & { readonly isQuery?: boolean };
 type Omission = AllowlistSuggestionView["omitted"][number];
 
 /**
@@ -45,7 +39,7 @@ export function allowlistSuggestionOf(
         ({ scope, name }) => !list || (scope === list.scope && (scope === "container" || name === list.name)),
       );
       if (own.length > 0 && flow.port === resolverPort) return omit(flow, "dns-server");
-      return own.map(({ entry }) => ({ entry, reason: "denied" }));
+      return own.map(({ entry }) => ({ entry, reason: "denied", isQuery: flow.protocol === "dns" }));
     });
   const suggested =
     lists.length > 0
@@ -92,20 +86,21 @@ function entriesFor(connection: Connection, mesh: Mesh, naming: Naming): readonl
 
 /** Appends the wanted entries that the list does not cover yet, in a stable order. */
 function extended(list: AppliedAllowlist | undefined, wanted: readonly Addition[]): SuggestedListView {
-  const present = list?.entries ?? [];
+  const entries = [...(list?.entries ?? [])];
   const reasons = ["connected", "resolved", "denied"];
   const sorted = wanted.toSorted(
     (a, b) => reasons.indexOf(a.reason) - reasons.indexOf(b.reason) || (a.entry < b.entry ? -1 : 1),
   );
-  const added = new Map<string, Addition>();
-  for (const addition of sorted) {
-    const entry = parseEntry(addition.entry) as AllowlistEntry;
-    if (!added.has(addition.entry) && !present.some((wider) => covers(wider, entry)))
-      added.set(addition.entry, addition);
+  const added: Addition[] = [];
+  for (const { isQuery = false, ...addition } of sorted) {
+    const entry = parseEntry(addition.entry);
+    if (entry === undefined || hasEntryFor(entries, entry, isQuery)) continue;
+    entries.push(entry);
+    added.push(addition);
   }
   return {
     list: list === undefined ? null : { scope: list.scope, name: list.name },
-    entries: [...present.map(formatEntry), ...added.keys()],
-    added: [...added.values()],
+    entries: entries.map(formatEntry),
+    added,
   };
 }
