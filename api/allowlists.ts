@@ -11,7 +11,10 @@ export const AllowlistOwner = v.object({
   name: about(v.string(), "The name of the container or of the network."),
 });
 
-/** @example "job", "network jobs", "network jobs (mesh)" */
+/**
+ * Returns the name by which users know a list. Different owners have different names, so it also serves as a key.
+ * @example "job", "network jobs", "network jobs (mesh)"
+ */
 export function allowlistName({ scope, name }: AllowlistOwner): string {
   return { container: name, host: `network ${name}`, mesh: `network ${name} (mesh)` }[scope];
 }

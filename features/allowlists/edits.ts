@@ -88,7 +88,7 @@ const textOf = (entries: Allowlist) => entries.map(formatEntry).join();
 function stillDenied(deps: Deps, list: AppliedAllowlist, added: Allowlist): ReadonlySet<string> {
   const others = boundBy(deps, list)
     .flatMap((rows) => deps.lists.of(rows))
-    .filter((other) => !isSameList(other, list));
+    .filter((other) => allowlistName(other) !== allowlistName(list));
   // A network's list needs no entry for a container of that network.
   const mayLack = ({ scope }: AppliedAllowlist, entry: AllowlistEntry) =>
     scope === "container" || !("name" in entry) || entry.name.includes(".");
@@ -155,14 +155,10 @@ function hostListsOf({ lists }: Deps, network: string): readonly EditableAllowli
   throw apiError("ALLOWLIST_UNKNOWN", text, { network });
 }
 
-function isSameList(a: AppliedAllowlist, b: AppliedAllowlist): boolean {
-  return a.scope === b.scope && a.name === b.name;
-}
-
 /** Returns the interfaces of each running container to which the list applies. */
 function boundBy({ lists, endpoints }: Deps, list: AppliedAllowlist): readonly (readonly EndpointRow[])[] {
   const containers = [...Map.groupBy(endpoints.all(), idOf).values()];
-  return containers.filter((rows) => lists.of(rows).some((other) => isSameList(other, list)));
+  return containers.filter((rows) => lists.of(rows).some((other) => allowlistName(other) === allowlistName(list)));
 }
 
 function viewOf(deps: Deps, list: AppliedAllowlist & { readonly initial?: Allowlist }): AllowlistView {

@@ -2,7 +2,7 @@
  * Says what a user can do about a flow that allowlists have denied. A flow stores only the list and the entry. Whether
  * the list still lacks the entry is looked up when the flow is shown, and the command is built by the host that shows it.
  */
-import { type AllowlistOwner, allowlistName, type MissingEntry } from "../../api/allowlists.ts";
+import { allowlistName, type MissingEntry } from "../../api/allowlists.ts";
 import type { FlowView, MissingEntryView } from "../../api/mesh-map.ts";
 import { type AppliedAllowlist, allowCommand, hasEntryFor, parseEntry } from "../containers/allowlist.ts";
 
@@ -22,10 +22,9 @@ export function verdictLacking(entries: readonly MissingEntry[]): Pick<FlowView,
 
 /** Returns a function that updates a flow's `state` fields. `lists` are all present lists of the flow's host. */
 export function stateUpdater(lists: readonly AppliedAllowlist[]): <Flow extends Denied>(flow: Flow) => Flow {
-  const keyOf = (list: AllowlistOwner) => `${list.scope} ${allowlistName(list)}`;
-  const byOwner = new Map(lists.map((list) => [keyOf(list), list]));
+  const byOwner = new Map(lists.map((list) => [allowlistName(list), list]));
   const stateOf = (missing: MissingEntry, { protocol }: Denied): MissingEntryView["state"] => {
-    const list = byOwner.get(keyOf(missing));
+    const list = byOwner.get(allowlistName(missing));
     const wanted = parseEntry(missing.entry);
     if (list === undefined) return "gone";
     return wanted && hasEntryFor(list.entries, wanted, protocol === "dns") ? "added" : "missing";

@@ -2,7 +2,7 @@
  * Remembers the allowlists of containers by name, also after their removal, because a CI job is usually gone when its
  * user asks for a suggestion. A restart of the router forgets the removed containers.
  */
-import type { AllowlistOwner } from "../../api/allowlists.ts";
+import { type AllowlistOwner, allowlistName } from "../../api/allowlists.ts";
 import { setLatest } from "../../base/maps.ts";
 import type { AppliedAllowlist } from "../containers/allowlist.ts";
 import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
@@ -28,7 +28,7 @@ export class LatestLists {
         const before = this.#ended.get(row.name);
         // A container loses its interfaces one by one, and each may bring the lists of another network.
         const lists = [...(before?.id === idOf(row) ? before.lists : []), ...deps.lists.of([row])];
-        const distinct = new Map(lists.map((list) => [keyOf(list), list]));
+        const distinct = new Map(lists.map((list) => [allowlistName(list), list]));
         setLatest(this.#ended, row.name, { id: idOf(row), lists: [...distinct.values()] }, containersMax);
       }
     });
@@ -43,15 +43,11 @@ export class LatestLists {
     const rows = endpoints.all().filter((row) => row.name === name);
     if (rows.length > 0) return lists.of(rows);
     // Lists can be edited while their container is stopped.
-    const present = new Map(lists.all().map((list) => [keyOf(list), list]));
+    const present = new Map(lists.all().map((list) => [allowlistName(list), list]));
     const ended = this.#ended.get(name);
-    if (ended !== undefined) return ended.lists.map((list) => present.get(keyOf(list)) ?? list);
-    const keys = new Set([keyOf({ scope: "container", name }), ...denying.map(keyOf)]);
+    if (ended !== undefined) return ended.lists.map((list) => present.get(allowlistName(list)) ?? list);
+    const keys = new Set([allowlistName({ scope: "container", name }), ...denying.map(allowlistName)]);
     const found = [...keys].flatMap((key) => present.get(key) ?? []);
-    return found.length > 0 && denying.every((list) => present.has(keyOf(list))) ? found : undefined;
+    return found.length > 0 && denying.every((list) => present.has(allowlistName(list))) ? found : undefined;
   }
-}
-
-function keyOf({ scope, name }: AllowlistOwner): string {
-  return `${scope} ${name}`;
 }
