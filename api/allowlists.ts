@@ -51,7 +51,7 @@ const EditedAllowlistView = v.object({
   changed: v.boolean(),
   warnings: about(
     v.array(v.string()),
-    "Why the edit does less than it seems to, such as another list that still denies an entry.",
+    "Added entries that another list still denies, and removed entries that a wider entry still allows.",
   ),
 });
 

@@ -11,7 +11,7 @@ const MeshListChangeView = withChanged(
     network: v.string(),
     before: about(v.nullable(v.array(v.string())), "The entries that were allowed. Null: there was no list."),
     after: about(v.nullable(v.array(v.string())), "The entries that are allowed now. Null: there is no list."),
-    warnings: about(v.array(v.string()), "Why the edit does less than it seems to."),
+    warnings: about(v.array(v.string()), "Removed entries that a wider entry still allows."),
   }),
 );
 

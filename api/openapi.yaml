@@ -1529,7 +1529,7 @@ paths:
                   warnings:
                     type: array
                     items: {type: string}
-                    description: Why the edit does less than it seems to, such as another list that still denies an entry.
+                    description: Added entries that another list still denies, and removed entries that a wider entry still allows.
                 required: [scope, name, entries, initial, containers, changed, warnings]
         default:
           description: Failure, CONTAINER_UNKNOWN, ALLOWLIST_UNKNOWN, NETWORK_REFUSED
@@ -1571,7 +1571,10 @@ paths:
                   after:
                     anyOf: [{type: array, items: {type: string}}, {type: "null"}]
                     description: "The entries that are allowed now. Null: there is no list."
-                  warnings: {type: array, items: {type: string}, description: Why the edit does less than it seems to.}
+                  warnings:
+                    type: array
+                    items: {type: string}
+                    description: Removed entries that a wider entry still allows.
                   changed: {type: boolean, description: "False: it was already so."}
                 required: [network, before, after, warnings, changed]
         default:
@@ -1620,7 +1623,10 @@ paths:
                   after:
                     anyOf: [{type: array, items: {type: string}}, {type: "null"}]
                     description: "The entries that are allowed now. Null: there is no list."
-                  warnings: {type: array, items: {type: string}, description: Why the edit does less than it seems to.}
+                  warnings:
+                    type: array
+                    items: {type: string}
+                    description: Removed entries that a wider entry still allows.
                   changed: {type: boolean, description: "False: it was already so."}
                 required: [network, before, after, warnings, changed]
         default:
@@ -1649,7 +1655,10 @@ paths:
                   after:
                     anyOf: [{type: array, items: {type: string}}, {type: "null"}]
                     description: "The entries that are allowed now. Null: there is no list."
-                  warnings: {type: array, items: {type: string}, description: Why the edit does less than it seems to.}
+                  warnings:
+                    type: array
+                    items: {type: string}
+                    description: Removed entries that a wider entry still allows.
                   changed: {type: boolean, description: "False: it was already so."}
                 required: [network, before, after, warnings, changed]
         default:

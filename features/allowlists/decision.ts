@@ -1,4 +1,4 @@
-/** Describes the rules of the label `weave.egress` (rules.ts) to `decide`. */
+/** Describes the rules of the allowlists (rules.ts) to `decide`. */
 import * as v from "valibot";
 import { AllowlistOwner, allowlistName } from "../../api/allowlists.ts";
 import type { Parsed } from "../../api/schema.ts";

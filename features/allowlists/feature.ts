@@ -21,7 +21,6 @@ import {
   type AppliedAllowlist,
   assertEnforceable,
   assertOutsideServiceRange,
-  egressLabel,
   restrictionText,
 } from "../containers/allowlist.ts";
 import type { DirectoryView } from "../containers/directory.ts";
@@ -83,6 +82,7 @@ interface Plan extends Sender, OwnRules {
   readonly checks: readonly Check[];
 }
 
+const rulesName = "the rules of the egress allowlists";
 /** How often br_netfilter is checked. The kernel does not announce that another program has unloaded it. */
 const checkBridgesEveryMs: Millis = 1_000;
 const overflowShownMs: Millis = 3_600_000;
@@ -124,7 +124,7 @@ export class AllowlistEnforcer implements Feature {
     const inputs = { rows, lists, names: index.revision, directory: deps.directory.revision, host: this.#host.all };
     this.#restricted = derived(inputs, ({ rows, host }) => restrictedAmong(rows, host, deps));
     this.rules = new ResolvedRules(deps, {
-      name: `the rules of the label ${egressLabel}`,
+      name: rulesName,
       rows,
       sources: { restricted: this.#restricted, resolved: resolvedNames.revision },
       versionOf: (row) => this.#versionOf(row),
@@ -132,7 +132,7 @@ export class AllowlistEnforcer implements Feature {
     });
     const check = derived({ rows, checks: this.#bridgeChecks }, ({ rows, checks }) => rows.length > 0 && checks);
     this.#bridges = deps.controllers.add({
-      name: `the filter that applies the label ${egressLabel} between containers`,
+      name: "the filter that applies allowlists between containers",
       warningKind: "policy",
       inputs: { check },
       apply: ({ check }) => check !== false && deps.filterBridgedFrames(),
@@ -282,7 +282,7 @@ export class AllowlistEnforcer implements Feature {
     this.#plans = new Map(Array.from(this.#restricted.get(), ([id, one]) => [id, this.#plan(one, before.get(id))]));
     for (const [id, plan] of before) if (this.#plans.get(id)?.rows !== plan.rows) this.#reuse.release(plan);
     this.#reportOwnNetworks();
-    const protection = this.#plans.size > 0 ? { protection: `the rules of the label ${egressLabel}` } : {};
+    const protection = this.#plans.size > 0 ? { protection: rulesName } : {};
     await this.#deps.kernel.set(this.name, { ...protection, tables: allowlistTables([...this.#plans.values()]) });
     this.#narrowing.noteWritten(this.#plans);
   }

@@ -121,7 +121,7 @@ export function allowlistGuards(
   lists: Pick<HostAllowlists, "restricts" | "isRestricted">,
 ): NamespaceOwner<Plan> {
   return {
-    name: "the rules of the label weave.egress",
+    name: "the rules of the egress allowlists",
     isRequiredBy: (row) => lists.isRestricted(row),
     plan(rows) {
       if (!lists.restricts(rows)) return undefined;

@@ -72,7 +72,7 @@ export function bypassWarnings(
   // podman has no resolver inside the container.
   if (runtime === "docker" && container.mayChangeRules)
     bypasses.push(
-      "can open Docker's resolver again and send data in DNS queries. Create it without --privileged and without the capability NET_ADMIN",
+      "can unblock Docker's resolver and send data in DNS queries. Create it without --privileged and without the capability NET_ADMIN",
     );
   return bypasses.map((bypass) => `the container ${container.name} has an egress allowlist, but ${bypass}`);
 }

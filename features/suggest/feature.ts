@@ -71,7 +71,7 @@ async function suggestAllowlists(
   const suggestion = allowlistSuggestionOf({ ...record, flows }, lists ?? [], mesh);
   const incomplete = record.incomplete.map((reason) => `entries may be missing, because ${reason}`);
   if (lists === undefined && denying.length > 0)
-    incomplete.push(`the router no longer knows the list of ${container}, so entries that it did not use are missing`);
+    incomplete.push(`the router no longer knows the list of ${container}, so the list's unused entries are missing`);
   if (suggestion.lists.some(({ entries }) => entries.length > entriesMax))
     incomplete.push(`a list may have only ${entriesMax} entries. Replace some with wildcards, such as *.example.org`);
   return { ...suggestion, incomplete };

@@ -40,7 +40,7 @@ export function addCommands(program: Command): void {
 
   command(egress, {
     usage: "suggest <container>",
-    summary: "Print an allowlist for what a container has used or was denied",
+    summary: "Suggest an allowlist from a container's recorded traffic",
     details:
       "Reads this host's record of the last week, so it needs no admin, and works after the container was removed. CONTAINER is a name, and all runs with that name count. For a container without a list, prints what it has connected to or resolved. For a restricted container, prints each of its lists plus what that list has denied, one list per line. Standard error explains each added entry: check them, because the container chooses what it tries to reach. Nothing is changed. Exit status 6: entries may be missing, or the list is too long.",
     examples: [["egress suggest build", "print a value for the label weave.egress"]],
@@ -50,7 +50,7 @@ export function addCommands(program: Command): void {
     usage: "add [container] [entries...]",
     summary: "Allow more destinations",
     details:
-      "The container keeps running. weave flows --denied shows what it has tried to reach. With --mesh, the first entry creates the list, which denies all other destinations outside the network.",
+      "The container keeps running. weave flows --denied shows what it has tried to reach. With --mesh, adding the first entry creates the list, which then denies all other destinations outside the network.",
     terms: entries,
     examples: [
       ["egress add agent pypi.org:443 files.pythonhosted.org:443", ""],
@@ -74,7 +74,7 @@ export function addCommands(program: Command): void {
   const unrestrict = command(egress, {
     usage: "unrestrict <network>",
     summary: "Delete a network's mesh-wide allowlist",
-    details: "Run it on an admin. The lists of single containers and hosts stay in force.",
+    details: "Run it on an admin. The lists of individual containers and hosts stay in force.",
     examples: [["egress unrestrict jobs", ""]],
   });
   withWaitOptions(unrestrict).action(lazily(async () => (await import("../containers/mesh-egress.ts")).unrestrict));
@@ -82,7 +82,7 @@ export function addCommands(program: Command): void {
 
 function withListOptions(made: Command): Command {
   made
-    .option("--network <NAME>", "edit this network's list on this host, and name no container")
+    .option("--network <NAME>", "edit this network's list on this host, instead of a container's")
     .option(
       "--mesh",
       "with --network, on an admin: edit the list that binds all hosts, and wait until they enforce it",

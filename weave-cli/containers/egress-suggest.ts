@@ -39,5 +39,5 @@ function headingOf(container: string, { list, added }: SuggestedListView): strin
     return added.length > 0
       ? `this list allows what ${container} used:`
       : `${container} used nothing, so its list is empty:`;
-  return `the list of ${allowlistName(list)}, ${added.length > 0 ? "plus what it denied" : "which lacks nothing that was tried"}:`;
+  return `the list of ${allowlistName(list)}, ${added.length > 0 ? "plus what it denied" : "which needs no new entries"}:`;
 }
