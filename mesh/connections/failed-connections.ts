@@ -77,6 +77,8 @@ export class FailedConnections {
     }
     const isHarmless = isUneventful(end) || end.code === "duplicate-connection" || isPeerFull(end);
     if (isHarmless) return undefined;
+    // Nothing was refused, and nothing is known about the caller, who may be a port scanner. A real host logs its failed dial.
+    if (!outbound && !remote && end.code === "timeout") return undefined;
     const facts = { address, code: end.code, message: end.message, byRemote: end.byRemote };
     return event("warn", "connection-refused", facts);
   }

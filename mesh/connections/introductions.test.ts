@@ -217,4 +217,20 @@ describe("handshake slots", () => {
       expect(hosts[0].connected.has(newcomer.key)).toBe(true);
     },
   );
+
+  it("are freed without a warning when a stranger stays silent", () => {
+    const world = new ToyWorld(1);
+    const host = world.launch({ host: "10.0.0.1" });
+    const [remote, local] = [
+      { host: "192.0.2.1", port: 1_024 },
+      { host: "10.0.0.1", port: 6783 },
+    ];
+    host.mesh.step(world.now, { kind: "accepted", connection: 1_000, remote, local });
+    world.launch({ host: "10.0.0.2", targets });
+    world.run(5_000);
+    expect(host.mesh.status().connections).toHaveLength(2);
+    world.run(10_000);
+    expect(host.mesh.status().connections).toHaveLength(1);
+    expect(host.events.filter(({ name }) => name === "connection-refused")).toEqual([]);
+  });
 });
