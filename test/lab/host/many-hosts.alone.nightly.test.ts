@@ -14,6 +14,12 @@ const hosts = Number(process.env["WEAVE_TEST_HOSTS"] ?? 50);
 const timeout = 300_000 + 30_000 * hosts;
 /** The time after an event in which its consequences are still counted. */
 const aftermathMs = 5_000;
+/**
+ * A path is probed closely for a minute after its last packet (`inUseFor` in datapath/native/liveness/liveness.h). For
+ * all pairs of 50 hosts, that takes more than one core. A fault in that minute would leave the packet threads without
+ * CPU time, so the steps would measure this machine's overload instead of the fault.
+ */
+const pathsInUseMs = 60_000;
 
 let mesh: ManyHosts;
 /** All hosts except the founder and the last one. */
@@ -80,6 +86,7 @@ test("all pairs of containers ping", { timeout }, async () => {
 });
 
 test("all pairs ping after the founder's router has crashed", { timeout }, async () => {
+  await sleep(pathsInUseMs);
   await measure("weave status on the founder", () => mesh.weave(founder, "status"));
   await measure("the founder's router restarts", () =>
     mesh.favouring([founder], async () => {
@@ -100,6 +107,7 @@ test("no router has logged a warning about the mesh so far", () => {
 
 test("the others carry on while the founder has no power, and all pairs ping after its boot", { timeout }, async () => {
   const others = mesh.names.slice(1);
+  await sleep(pathsInUseMs);
   await measure("the founder loses its power, until all have noticed", async () => {
     await mesh.cutPower(founder);
     expect(await mesh.unansweredPings(["h2"], mesh.names)).toEqual([`h2 to ${founder}`]);
