@@ -4,7 +4,7 @@
  */
 import { isWildcard, matchesDomain } from "../../base/domain-pattern.ts";
 import { type Ip, prefixContains, prefixOf } from "../../base/ip.ts";
-import type { Allowlist, AllowlistEntry, AppliedAllowlist } from "../containers/allowlist.ts";
+import { type Allowlist, type AllowlistEntry, type AppliedAllowlist, hostNames } from "../containers/allowlist.ts";
 import type { RecordEntry } from "../containers/record-entry.ts";
 import { withoutDomain } from "../dns/answer.ts";
 import type { Resolution } from "../dns/resolutions.ts";
@@ -39,12 +39,6 @@ export function entryForNames(names: RecordEntry["names"], isService: boolean, d
   const short = best && withoutDomain(best.name, { domain });
   return short?.includes(".") ? best?.name : short;
 }
-
-/**
- * The names that Docker and podman give the host in a container's /etc/hosts. They allow all addresses of the host,
- * because the runtime chooses the address, and the container can edit that file.
- */
-const hostNames: readonly string[] = ["host.docker.internal", "host.containers.internal"];
 
 /** Whether the entry may allow addresses of the host, so that `Sources.hostAddresses` matters. */
 export function mayAllowHost(entry: AllowlistEntry): boolean {

@@ -1,7 +1,7 @@
 /** The label weave.egress as users write it, and as they mistype it. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { allowCommand, formatEntry, parseAllowlist } from "./allowlist.ts";
+import { allowCommand, covers, formatEntry, parseAllowlist } from "./allowlist.ts";
 import { settingsOf } from "./settings.ts";
 
 test.each([
@@ -76,4 +76,13 @@ test.each([
   ["container", "a';reboot", "weave egress add job 'a'\\'';reboot'"],
 ] as const)("the command for a list of the scope %s quotes %s for a shell", (scope, entry, command) => {
   expect(allowCommand({ scope, name: "job" }, entry)).toBe(command);
+});
+
+test.each([
+  ["*.internal", "db.internal", true],
+  ["*.internal", "host.docker.internal", false],
+  ["host.docker.internal", "host.docker.internal:11434", true],
+])("whether %s covers %s is %s", (wider, entry, expected) => {
+  const [a, b] = [parseAllowlist(wider)[0], parseAllowlist(entry)[0]];
+  expect(a && b && covers(a, b)).toBe(expected);
 });

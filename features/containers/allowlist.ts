@@ -13,6 +13,12 @@ import { defaultNetworkName } from "../networks/network.ts";
 
 export const egressLabel = "weave.egress";
 
+/**
+ * The names that Docker and podman give the host in a container's /etc/hosts. They allow all addresses of the host,
+ * because the runtime chooses the address, and the container can edit that file.
+ */
+export const hostNames: readonly string[] = ["host.docker.internal", "host.containers.internal"];
+
 /** An empty allowlist forbids all outgoing connections. */
 export type Allowlist = readonly AllowlistEntry[];
 
@@ -78,7 +84,8 @@ export function covers(wider: AllowlistEntry, entry: AllowlistEntry): boolean {
   if ("network" in wider && "network" in entry) return IpSet.of([wider.network]).covers(entry.network);
   if (!("name" in wider && "name" in entry)) return false;
   if (entry.isPrivate && !wider.isPrivate) return false;
-  return wider.name === entry.name || (isWildcard(wider.name) && matchesDomain(wider.name, entry.name));
+  if (wider.name === entry.name) return true;
+  return isWildcard(wider.name) && matchesDomain(wider.name, entry.name) && !hostNames.includes(entry.name);
 }
 
 /**
