@@ -1729,7 +1729,7 @@ paths:
                           enum: [unanswered, dns-server, no-entry]
                           type: string
                           description: "unanswered: the server never replied; dns-server: the entry would allow queries for any name; no-entry: no
-                            entry can name the destination."
+                            entry allows the destination safely."
                       required: [peer, protocol, port, reason]
                     description: Recorded flows that get no entry.
                   incomplete:

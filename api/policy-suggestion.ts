@@ -90,7 +90,7 @@ export const AllowlistSuggestionView = v.object({
         ...connection,
         reason: about(
           v.picklist(["unanswered", "dns-server", "no-entry"]),
-          "unanswered: the server never replied; dns-server: the entry would allow queries for any name; no-entry: no entry can name the destination.",
+          "unanswered: the server never replied; dns-server: the entry would allow queries for any name; no-entry: no entry allows the destination safely.",
         ),
       }),
     ),

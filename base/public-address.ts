@@ -14,14 +14,14 @@ const ipv4Networks = (texts: readonly string[]): readonly Cidr[] => texts.flatMa
  */
 export const reservedIpv4 = ipv4Networks(["0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/3"]);
 
+/**
+ * The address of Azure's platform services, and the IETF's protocol assignments, where Oracle's cloud has had its
+ * metadata service.
+ */
+const platformServices = ipv4Networks(["168.63.129.16/32", "192.0.0.0/24"]);
+
 /** All IPv4 networks that are not public. */
-export const nonPublicIpv4: readonly Cidr[] = [
-  ...reservedIpv4,
-  ...ipv4Networks(privatePrefixes),
-  // The address of Azure's platform services, and the IETF's protocol assignments, where Oracle's cloud has had its
-  // metadata service.
-  ...ipv4Networks(["168.63.129.16/32", "192.0.0.0/24"]),
-];
+export const nonPublicIpv4: readonly Cidr[] = [...reservedIpv4, ...ipv4Networks(privatePrefixes), ...platformServices];
 
 /** All other IPv4 addresses. */
 export const publicIpv4 = IpSet.parse(["0.0.0.0/0"]).without(IpSet.of(nonPublicIpv4));
@@ -61,6 +61,13 @@ const privateMetadataServices = IpSet.parse([
   "fd00:42::42/128",
 ]);
 const privateServers = privateAddresses.without(privateMetadataServices);
+const metadataServices = IpSet.of([IpSet.parse(["169.254.0.0/16"]), ...platformServices, privateMetadataServices]);
+
+/** Whether a cloud may serve the host's metadata and credentials at the address. */
+export function isMetadataAddress(address: Ip): boolean {
+  if (prefixContains(nat64, address)) return isMetadataAddress(ipFromBytes(ipBytes(address).subarray(12)));
+  return metadataServices.covers(address);
+}
 
 /**
  * Whether the address may be that of an ordinary server, on the internet or in a private network. That excludes loopback

@@ -1,7 +1,7 @@
-/** Whether a denied flow's entry is still missing after its list was edited. */
+/** Which denied flows get a command, and whether an entry is still missing after its list was edited. */
 import { expect, test } from "vitest";
 import { allowlistInLabel } from "../containers/allowlist.ts";
-import { stateUpdater } from "./missing-entries.ts";
+import { stateUpdater, verdictLacking } from "./missing-entries.ts";
 
 test.each([
   ["dns", "a.example.com", "a.example.com:443", "added"],
@@ -14,4 +14,23 @@ test.each([
   const owner = { scope: "container", name: "job" } as const;
   const update = stateUpdater([{ ...owner, entries: allowlistInLabel(label) }]);
   expect(update({ protocol, missing: [{ ...owner, entry, state: "missing" }] }).missing[0]?.state).toBe(state);
+});
+
+const verdictFor = (entry: string) => verdictLacking([{ scope: "container", name: "job", entry }]);
+
+test.each(["example.org", "private:mirror.example.org:443", "192.168.1.1:80", "100.100.100.201", "[fd00::1]:80"])(
+  "%s is offered",
+  (entry) => expect(verdictFor(entry)).toEqual({ missing: [expect.objectContaining({ entry })] }),
+);
+
+test.each([
+  "169.254.169.254:80",
+  "169.254.170.2",
+  "168.63.129.16:80",
+  "192.0.0.192:80",
+  "100.100.100.200:80",
+  "[fd00:ec2::254]:80",
+  "[64:ff9b::a9fe:a9fe]:80",
+])("%s gets a warning about metadata instead of a command", (entry) => {
+  expect(verdictFor(entry)).toEqual({ remedy: expect.stringContaining(`${entry} may be a cloud's metadata service`) });
 });

@@ -4,6 +4,8 @@
  */
 import { allowlistName, type MissingEntry } from "../../api/allowlists.ts";
 import type { FlowView, MissingEntryView } from "../../api/mesh-map.ts";
+import { ipOf } from "../../base/ip.ts";
+import { isMetadataAddress } from "../../base/public-address.ts";
 import { type AppliedAllowlist, allowCommand, hasEntryFor, parseEntry } from "../containers/allowlist.ts";
 
 type Denied = Pick<FlowView, "missing" | "protocol">;
@@ -17,7 +19,17 @@ export function isValidMissing({ name, entry }: MissingEntry): boolean {
 /** Returns the fields of a flow's verdict for the entries that its lists lack. */
 export function verdictLacking(entries: readonly MissingEntry[]): Pick<FlowView, "missing" | "remedy"> {
   if (!entries.every(isValidMissing)) return { remedy: "No allowlist entry can name this destination" };
-  return { missing: entries.map((entry) => ({ ...entry, state: "missing" })) };
+  const [remedy] = entries.flatMap(({ entry }) => adviceInsteadOf(entry) ?? []);
+  return remedy === undefined ? { missing: entries.map((entry) => ({ ...entry, state: "missing" })) } : { remedy };
+}
+
+/** Returns a sentence if the entry must not be offered as a command, or be suggested. */
+function adviceInsteadOf(text: string): string | undefined {
+  const entry = parseEntry(text);
+  // The owner of a listed name can point it at this address, so the flow may show a harmless name.
+  if (entry && "network" in entry && isMetadataAddress(ipOf(entry.network)))
+    return `${text} may be a cloud's metadata service, which hands out the host's credentials. Allow it only for code that you trust`;
+  return undefined;
 }
 
 /** Returns a function that updates a flow's `state` fields. `lists` are all present lists of the flow's host. */

@@ -12,7 +12,7 @@ const additions = { connected: "connected", resolved: "resolved, but not connect
 const omissions = {
   unanswered: "the server never accepted or answered it",
   "dns-server": "another DNS server would let the container send queries for any name",
-  "no-entry": "no entry can name that destination",
+  "no-entry": "no entry allows that destination safely",
 } as const;
 
 export async function suggest(container: string, options: OutputOptions): Promise<void> {
