@@ -34,3 +34,9 @@ test.each([
 ])("%s gets a warning about metadata instead of a command", (entry) => {
   expect(verdictFor(entry)).toEqual({ remedy: expect.stringContaining(`${entry} may be a cloud's metadata service`) });
 });
+
+test("a query for the runtime's name for the host gets advice, because no entry makes that name resolve", () => {
+  expect(verdictFor("host.docker.internal")).toEqual({
+    remedy: expect.stringContaining("--add-host host.docker.internal:host-gateway"),
+  });
+});

@@ -6,7 +6,7 @@ import { allowlistName, type MissingEntry } from "../../api/allowlists.ts";
 import type { FlowView, MissingEntryView } from "../../api/mesh-map.ts";
 import { ipOf } from "../../base/ip.ts";
 import { isMetadataAddress } from "../../base/public-address.ts";
-import { type AppliedAllowlist, allowCommand, hasEntryFor, parseEntry } from "../containers/allowlist.ts";
+import { type AppliedAllowlist, allowCommand, hasEntryFor, hostNames, parseEntry } from "../containers/allowlist.ts";
 
 type Denied = Pick<FlowView, "missing" | "protocol">;
 
@@ -29,6 +29,9 @@ function adviceInsteadOf(text: string): string | undefined {
   // The owner of a listed name can point it at this address, so the flow may show a harmless name.
   if (entry && "network" in entry && isMetadataAddress(ipOf(entry.network)))
     return `${text} may be a cloud's metadata service, which hands out the host's credentials. Allow it only for code that you trust`;
+  // Only a container that lacks the name in /etc/hosts asks DNS for it. The entry would open every port of the host.
+  if (hostNames.includes(text))
+    return `No DNS server has this name. Create the container with --add-host ${text}:host-gateway, and list ${text}:PORT`;
   return undefined;
 }
 
