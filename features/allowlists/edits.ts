@@ -104,11 +104,15 @@ function stillDenied(deps: Deps, list: AppliedAllowlist, added: Allowlist): Read
   return new Set(warnings);
 }
 
-/** Warns of removed entries that a wider entry of the list still covers. */
+/** Warns of removed entries whose destination another entry of the list still allows, wholly or in part. */
 export function stillAllowed(entries: Allowlist, removed: Allowlist): readonly string[] {
   return removed.flatMap((entry) => {
     const wider = entries.find((kept) => covers(kept, entry));
-    return wider ? `${formatEntry(entry)} is still allowed by the entry ${formatEntry(wider)}` : [];
+    if (wider) return `${formatEntry(entry)} is still allowed by the entry ${formatEntry(wider)}`;
+    // A kept entry may allow one of the removed entry's ports, or only the public addresses of a private name.
+    const partOf = ({ port }: AllowlistEntry) => ({ ...(port && { port }), ...entry, isPrivate: false });
+    const partial = entries.find((kept) => covers(kept, partOf(kept)));
+    return partial ? `${formatEntry(entry)} is still partly allowed by the entry ${formatEntry(partial)}` : [];
   });
 }
 

@@ -130,6 +130,21 @@ test("the removal of an entry that a wider one covers gets a warning", async () 
   expect((await home.edit([], ["a.example"])).warnings).toEqual(["a.example is still allowed by the entry *.example"]);
 });
 
+test.each([
+  ["a.example", "private:a.example:443", true],
+  ["a.example", "*.example:443", true],
+  ["private:a.example:443", "a.example", true],
+  ["192.0.2.1", "192.0.2.0/24:22", true],
+  ["a.example:80", "a.example:443", false],
+  ["a.example", "b.example:443", false],
+  ["*.example", "a.example", false],
+])("the removal of %s while %s stays gets a warning: %s", async (removed, kept, isWarned) => {
+  const [home] = newMesh();
+  await home.put([removed, kept]);
+  const expected = isWarned ? [`${removed} is still partly allowed by the entry ${kept}`] : [];
+  expect((await home.edit([], [removed])).warnings).toEqual(expected);
+});
+
 test("simultaneous requests to one admin all take effect", async () => {
   const [home] = newMesh();
   await home.put(["a.example"]);
