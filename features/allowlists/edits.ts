@@ -134,7 +134,7 @@ function containerMeant(text: string, known: readonly Description[]): Descriptio
   const isUnique = new Set(byId.map(({ id }) => id)).size === 1;
   const meant = known.find(({ name }) => name === text) ?? (isUnique ? byId[0] : undefined);
   if (meant !== undefined) return meant;
-  const message = `no container ${shown(text)} has been on this host's networks. weave ps lists the containers; for a network's list, use --network`;
+  const message = `no container ${shown(text)} is on this host's weave networks. weave ps lists the containers; for a network's list, use --network`;
   throw apiError("CONTAINER_UNKNOWN", message, { container: text });
 }
 

@@ -126,7 +126,9 @@ function remediesOf({ missing = [], remedy, port }: RecordedFlowView, otherHost?
     if (command !== undefined) return scope === "mesh" ? command : place + command;
     if (state === "added") return `the list of ${allowlistName(item)} allows ${entry} now`;
     if (scope === "mesh") return `the list of ${allowlistName(item)} no longer exists`;
-    return `${allowlistName(item)} was removed. When you create it again, add ${entry} to its label weave.egress`;
+    // A flow knows its container by name, so it loses a renamed one too.
+    const fate = scope === "container" ? "removed or renamed" : "removed";
+    return `${allowlistName(item)} was ${fate}. If you create it again, add ${entry} to its label weave.egress`;
   });
   return isToDnsServer ? [warning, ...lines] : lines;
 }
@@ -134,7 +136,7 @@ function remediesOf({ missing = [], remedy, port }: RecordedFlowView, otherHost?
 function hintLines(flows: readonly RecordedFlowView[], { denied }: Selection): readonly string[] {
   const lacking = flows.flatMap(({ missing = [] }) => missing.filter(({ state }) => state === "missing"));
   if (!denied) return lacking.length > 0 ? ["to see how to allow a denied connection, add --denied"] : [];
-  return lacking.some(({ scope }) => scope === "mesh") ? ["run the commands with --mesh on an admin"] : [];
+  return lacking.some(({ scope }) => scope === "mesh") ? ["a command that contains --mesh must run on an admin"] : [];
 }
 
 function soughtText({ ends, denied }: Selection): string {

@@ -69,7 +69,7 @@ test("each list that denies gets a command, and a removed container's own list g
     `docker run --rm --name once --network ci ${flags} -l weave.egress= busybox ${curl("a.example.org")}`,
   );
   await soon(() => remediesFor("once")).toEqual([
-    "once was removed. When you create it again, add a.example.org to its label weave.egress",
+    "once was removed or renamed. If you create it again, add a.example.org to its label weave.egress",
     "weave egress add --network ci a.example.org",
   ]);
 });

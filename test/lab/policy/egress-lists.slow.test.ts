@@ -81,7 +81,7 @@ function journeyOn(lab: ReturnType<typeof egressLab>, runtime: "docker" | "podma
       ["weave egress add job example.net", 4, "use --network jobs"],
       ["weave egress add free example.net", 4, "has no allowlist, so it is not restricted"],
       ["weave egress add --network weave example.net", 4, "has no allowlist on this host"],
-      ["weave egress add agnet example.net", 4, 'no container "agnet"'],
+      ["weave egress add agnet example.net", 4, `no container "agnet" is on this host's weave networks`],
       ["weave egress add agent http://example.net", 2, "invalid entry"],
       ["weave egress add agent", 2, "at least one entry"],
     ] as const) {
