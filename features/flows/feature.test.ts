@@ -215,3 +215,17 @@ test("a connection that failed just before a trace is not taken for the trace's 
   await pass(1_100);
   expect((await host.flows.busiest(10)).flows).toMatchObject([{ port: 5432, packetsOut: 2 }]);
 });
+
+test("a request for the denials shows a connection that failed just after the last reading", async () => {
+  const host = await launch();
+  host.rules.deny = true;
+  host.flows.noteChange();
+  await host.run("job", 1, async () => {
+    host.kernel.counter = undefined;
+    await host.flows.busiest(10);
+    const key = { client, server, protocol: 6, port: 81, kind: "opening", family: "inet" } as const;
+    host.kernel.counter = { ...key, packets: 1, bytes: 60, lastAt: performance.now() };
+    const { flows } = await host.flows.busiest(10, { denied: true });
+    expect(flows.map(({ port }) => port)).toContain(81);
+  });
+});

@@ -280,7 +280,10 @@ export class HostFlows {
    * @throws FLOWS_NOT_COUNTED
    */
   async busiest(limit: number, request: FlowsRequest = {}): Promise<FlowsView> {
-    await this.#readIfCounting();
+    // Users ask for the denials right after a program has failed, so a cached reading may lack the one that they seek.
+    if (request.denied && this.#reader.problem === "")
+      await this.#reader.read().catch(() => ignoreError("flows-are-read-again"));
+    else await this.#readIfCounting();
     const { problem, beganAt } = this.#reader;
     if (problem !== "") throw apiError("FLOWS_NOT_COUNTED", `this host counts no flows: ${problem}`);
     const now = this.#deps.clock.now();
