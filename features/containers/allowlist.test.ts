@@ -83,6 +83,6 @@ test.each([
   ["*.internal", "host.docker.internal", false],
   ["host.docker.internal", "host.docker.internal:11434", true],
 ])("whether %s covers %s is %s", (wider, entry, expected) => {
-  const [a, b] = [parseAllowlist(wider)[0], parseAllowlist(entry)[0]];
+  const [a, b] = parseAllowlist([wider, entry]);
   expect(a && b && covers(a, b)).toBe(expected);
 });
