@@ -185,7 +185,7 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
     expect(await Promise.all([decided(own, 80), decided(forbidden.lan, 81), decided(own, 81)])).toEqual([
       expect.stringContaining(` > ${own}:80`),
       expect.stringContaining(` > ${forbidden.lan}:81`),
-      expect.stringMatching(`^egress_label.*weave egress add job ${own}:81`),
+      expect.stringMatching(`^egress_label.*weave egress add other ${own}:81`),
     ]);
     await lab.apply(networkPolicy("ci/closed", { policyTypes: ["Egress"] }));
     expect(await gets(own, 2, "other")).toBe(false);
