@@ -304,8 +304,8 @@ describe("a network's allowlist", () => {
     expect(steps).toMatchObject([{ phase: "open" }]);
     expect(steps.flatMap(changeLines)).toEqual([
       "~ allowlist of the network shared",
-      '    egress: "b.example:443" -> (absent)',
-      "    egress: (absent) -> c.example",
+      '    - egress: "b.example:443"',
+      "    + egress: c.example",
     ]);
   });
 

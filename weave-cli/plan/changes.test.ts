@@ -10,16 +10,13 @@ test.for([
   [
     { ingress: [rule(1), rule(2), rule(3)] },
     { ingress: [rule(1), rule(3)] },
-    ["spec.ingress[1]: { ports: [{ port: 2 }] } -> (absent)"],
+    ["- spec.ingress[1]: { ports: [{ port: 2 }] }"],
   ],
-  [{ ingress: [rule(1)] }, { ingress: [{}, rule(1)] }, ["spec.ingress[0]: (absent) -> {}"]],
+  [{ ingress: [rule(1)] }, { ingress: [{}, rule(1)] }, ["+ spec.ingress[0]: {}"]],
   [
     { podSelector: { matchLabels: { "weave.host": "h1" } } },
     { podSelector: { matchLabels: { constructor: "no" } } },
-    [
-      'spec.podSelector.matchLabels["weave.host"]: h1 -> (absent)',
-      'spec.podSelector.matchLabels.constructor: (absent) -> "no"',
-    ],
+    ['- spec.podSelector.matchLabels["weave.host"]: h1', '+ spec.podSelector.matchLabels.constructor: "no"'],
   ],
 ] as const)("a changed policy lists only the fields that differ: %j", ([before, after, lines]) => {
   expect(changeLines(policyChange({ id: "policy/shop/db", before, after }))).toEqual([

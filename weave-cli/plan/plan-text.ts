@@ -52,12 +52,13 @@ export function planLines({ changes, connections }: Plan): readonly string[] {
  */
 export function changeLines({ action, host, setting, replaces, fields = [] }: Change): readonly string[] {
   const owner = replaces === undefined ? "" : `; replaces the setting of the admin ${replaces}`;
-  const valueText = (value: unknown) => (value === null ? "(absent)" : inline(value));
   return [
     `${signs[action]} ${host === undefined ? "" : `${host}: `}${setting}${owner}`,
-    ...(action === "change" ? fields : []).map(
-      ({ path, before, after }) => `    ${path}: ${valueText(before)} -> ${valueText(after)}`,
-    ),
+    ...(action === "change" ? fields : []).map(({ path, before, after }) => {
+      if (before === null) return `    + ${path}: ${inline(after)}`;
+      if (after === null) return `    - ${path}: ${inline(before)}`;
+      return `    ${path}: ${inline(before)} -> ${inline(after)}`;
+    }),
   ].map((line) => escapeControls(line));
 }
 

@@ -56,8 +56,8 @@ test("only an admin applies a policy, and it holds on all hosts, also after a re
     new RegExp(
       [
         "^~ policy shop/db",
-        "    spec.ingress.*constructor: x -> \\(absent\\)",
-        "    spec.ingress.*app: \\(absent\\) -> web",
+        "    - spec.ingress.*constructor: x",
+        "    \\+ spec.ingress.*app: web",
         "the change denies 1 of 3 .*\\n.*",
         `  ${other.name} .* policy_ingress: shop/db`,
         "the change allows 1 of 3 .*\\n.*",
