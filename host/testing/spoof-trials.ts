@@ -149,6 +149,12 @@ function sent4Trials(sender: Sender) {
       ...wrongMacs,
       ...droppedWith(...others.map((target) => ({ target })), { etherType: 0x88b7 }),
     ),
+    // Some kernels read ports from the data of a later fragment.
+    ...trials(
+      `${source} sends a fragment that resembles DHCP`,
+      { ...sent, isFragmented: true, payload: "00430044" },
+      tap,
+    ),
     ...trials(
       `${source} answers DHCP`,
       { ...sent, port: 68 },

@@ -33,6 +33,8 @@ const unrouted = 20;
 /** A packet from this port gives its connection the label that the router sets on denied connections. */
 const labelledPort = 777;
 const tcpFlags = { ack: 0x10, synAndFin: 0x03 };
+/** Conntrack verifies UDP-Lite's checksum without the pseudo header, and would take each such packet for invalid. */
+const trackUdpLite = "sysctl -qw net.netfilter.nf_conntrack_checksum=0";
 
 /** `job` is 2, and `other` 3; both have an allowlist, and a row of each has 6. `free` is 4, and has none. */
 const layout: Layout = {
@@ -48,6 +50,7 @@ const layout: Layout = {
     eth0: [...hostIn("outside"), ...hostIn("lan")],
   },
   script: `sysctl -qw net.bridge.bridge-nf-call-iptables=1 net.bridge.bridge-nf-call-ip6tables=1 net.ipv6.icmp.ratemask=255
+    ${trackUdpLite}
     ip route add 10.32.0.${unrouted} via 203.0.113.9; ip route add fd00::${unrouted} via 2001:db8::9
     nft 'table ip docker_dns { chain redirected { type nat hook prerouting priority -100
       ip daddr 192.168.5.7 udp dport 53 dnat to ${linkLocalAddress}; }; }'
@@ -287,7 +290,7 @@ const container: Layout = {
     inner: { bridge: "docker0", machines: ["172.29.0.2"] },
   },
   addresses: { eth0: ["10.32.0.2/24"], eth1: ["172.17.0.2/24", "fd17::2/64"], docker0: ["172.29.0.1/24"] },
-  script: `sysctl -qw net.ipv4.conf.all.route_localnet=1; ip route add ${linkLocalAddress} dev eth0`,
+  script: `${trackUdpLite}; sysctl -qw net.ipv4.conf.all.route_localnet=1; ip route add ${linkLocalAddress} dev eth0`,
 };
 const toResolver: Packet = { from: "host", source: "127.0.0.1", target: dockersResolver, port: 53 };
 const redirected = `eth0 from 10.32.0.2 to ${linkLocalAddress}`;

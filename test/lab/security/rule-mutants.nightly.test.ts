@@ -3,6 +3,7 @@
  * (docs/design/access-tests.md#rule-trials). A new survivor needs a trial in its module's folder `testing`, or an entry
  * here that says why no packet can tell the difference.
  */
+import { existsSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { strangerSetUps } from "../../../datapath/flood-filter/testing/stranger-trials.ts";
 import { fastPathSetUps } from "../../../datapath/kernel/testing/fast-path-trials.ts";
@@ -289,7 +290,9 @@ const subjects: readonly Subject[] = [
       "the next rule rejects TCP too, and the bench does not tell its ICMP error from a reset": [
         /^rejected: .*ct status != dnat.* tcp reset/,
       ],
-      "only SCTP differs, which the bench does not send": [/^job: .*\[meta l4proto tcp,udp\] ct original /],
+      "in a kernel without UDP-Lite only SCTP differs, which the bench does not send": existsSync("/proc/net/udplite")
+        ? []
+        : [/^job: .*\[meta l4proto tcp,udp\] ct original /],
       "a receiver ignores neighbour discovery with another hop limit, and no router forwards these sources": [
         /^sources: .*\[ip6 hoplimit 255\]/,
       ],
