@@ -67,7 +67,7 @@ test("a search marks a container and those that it talks to", () =>
     await expect.poll(marked, { timeout: 100_000 }).toEqual(["proxy", "shop-api-1"]);
   }));
 
-test("the internet is one row, which unfolds into names, and a refused name says what to add", () =>
+test("the internet is one row, which unfolds into names, and a refused name says how to allow it", () =>
   looking({}, async ({ page }) => {
     const rows = () => page.locator(".card.outside .row span").allTextContents();
     const folded = ["Internet", "visitors", "30 sites", "cache.example.org"];
@@ -78,7 +78,7 @@ test("the internet is one row, which unfolds into names, and a refused name says
     expect(await rows()).toContain("14 more");
     await page.keyboard.press("Escape");
     await inGraph(page, "git to cache.example.org, refused").press("Enter");
-    await panelOf(page).getByText("add cache.example.org to that label of git").waitFor();
+    await panelOf(page).getByText("run weave flows --denied on the host of git").waitFor();
     expect(await rows()).toEqual(folded);
     await page.getByRole("searchbox").fill("site29");
     await inGraph(page, "git to site29.example.com").waitFor();

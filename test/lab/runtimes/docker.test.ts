@@ -123,8 +123,10 @@ test("the labels of an image choose no policy, and a container with a wrong labe
 
   const once = (words: string) => says("h2", `docker run --rm --network weave ${words} true`);
   await commit("sly", "weave.namespace=jail");
-  for (const flags of ["", "-l weave.namespace=jail", "-l weave.namespace=other"])
+  for (const flags of ["", "-l weave.namespace=jail"])
     expect(await once(`${flags} sly`)).toMatch(/image of .* has the label .*weave\.namespace/);
+  // A value that differs from the image's can only be the user's.
+  await sh("h2", "docker run --rm --network weave -l weave.namespace=other sly true");
   expect(await once("-l weave.routes=default busybox")).toContain("unknown label weave.routes");
 });
 
@@ -133,9 +135,9 @@ test("a label that would restrict nothing is rejected: in weave attach, and on a
   expect(await says("h2", `weave attach ${label} other`)).toContain(
     "weave.egress has no effect as a label of weave attach",
   );
-  await sh("h2", `docker network create -d weave --ipam-driver weave ${label} jobs`);
+  await sh("h2", "docker network create -d weave --ipam-driver weave --label weave.namespace=jail jobs");
   expect(await says("h2", "docker run --rm --network jobs busybox true")).toContain(
-    "weave.egress has no effect as a label of a network",
+    "weave.namespace has no effect as a label of a network",
   );
   await sh("h2", "docker run -d --name unrouted -l weave.route=default busybox");
   expect(await says("h2", "weave attach --network jobs unrouted")).toContain("only the network weave has routes");

@@ -251,8 +251,8 @@ describe("podman", () => {
     expect(await once(`-l weave.name=a..b ${webImage}`, "true")).toContain("a..b");
     const spoofing = "-l weave.egress=192.0.2.1 -l weave.allow-address=10.32.9.1";
     expect(await once(`${spoofing} ${webImage}`, "true")).toContain("Remove weave.allow-address");
-    expect(await says("h2", "podman network create -d weave --label weave.egress=db jobs")).toContain(
-      "weave.egress has no effect as a label of a network",
+    expect(await says("h2", "podman network create -d weave --label weave.namespace=jail jobs")).toContain(
+      "weave.namespace has no effect as a label of a network",
     );
   });
 
