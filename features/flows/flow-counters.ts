@@ -18,7 +18,7 @@ export interface FlowKey {
   readonly server: string;
   /** The protocol number, as in the IP header. */
   readonly protocol: number;
-  /** The server's port. Undefined for a protocol without ports, and for the later fragments of a packet. */
+  /** The server's port. Undefined for a protocol without ports. */
   readonly port: number | undefined;
 }
 

@@ -64,7 +64,10 @@ export function flowRules({ switched, range, packets }: Counting): readonly Tabl
   );
   const isAll = packets === "all";
   const untracked = packets === "tracked openings" ? [[match("meta l4proto", "==", ["udp", "sctp"]), accept]] : [];
-  const firstFrameRules = isAll ? (switched.includes(4) ? switchedShortcuts : []) : [laterSegment, ...untracked];
+  const firstFrameRules = [
+    ...switched.map(laterFragment),
+    ...(isAll ? (switched.includes(4) ? switchedShortcuts : []) : [laterSegment, ...untracked]),
+  ];
   const firstPacketRules = isAll ? trackedShortcuts : laterPackets;
   return flowTables.map((table) => {
     const isBridge = table.family === "bridge";
@@ -84,6 +87,15 @@ export function flowRules({ switched, range, packets }: Counting): readonly Tabl
   });
 }
 
+/**
+ * A rule that skips all fragments of a bridged packet but the first. They have no ports and no ICMP type, but some kernels
+ * would read those from their data, and so count a flow that does not exist. The IP hooks see only reassembled packets.
+ */
+const laterFragment = (version: Version): Rule => [
+  isVersion(version),
+  version === 4 ? match("ip frag-off", "==", 0x1fff) : match("frag frag-off", "==", 0xfff8),
+  accept,
+];
 const laterSegment: Rule = [match("tcp flags", "!=", "syn"), accept];
 /**
  * Rules that skip all but the first packets of a connection. Connection tracking marks a connection as confirmed after
@@ -206,8 +218,7 @@ function countingChains(version: Version, isTracked: boolean, isAll: boolean): r
     ...protocolsWithPorts.map((protocol) => [match("meta l4proto", "==", protocol), goto(name("ports"))]),
     [match(icmpType, "==", "echo-reply"), goto(name("answered"))],
     [match(icmpType, "==", "echo-request"), goto(name("portless"))],
-    // Skip all other ICMP. Errors and neighbour discovery are not connections, and policies do not apply to them. Later
-    // fragments are skipped too, because they have no ICMP type.
+    // Skip all other ICMP. Errors and neighbour discovery are not connections, and policies do not apply to them.
     [match("meta l4proto", "==", version === 4 ? "icmp" : "icmpv6"), accept],
     [goto(name("portless"))],
   ];

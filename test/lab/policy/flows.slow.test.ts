@@ -91,7 +91,7 @@ describe.each(ways)("by the path $path, launched with $words", ({ path, words })
     expect(others[0]?.packetsOut).toBeGreaterThan(1);
   });
 
-  test("the fragments of an answer are not a flow of their own", async () => {
+  test("later fragments are not a flow of their own", async () => {
     await lab.ok("h1", "sysctl", "-w", "net.bridge.bridge-nf-call-iptables=0");
     const isSwitched = async () =>
       (await lab.ok("h1", "nft", "list chain bridge weave flows.counted")).includes("counted4");
@@ -101,6 +101,11 @@ describe.each(ways)("by the path $path, launched with $words", ({ path, words })
     await lab.ok("h1c1", "ping", "-c3", "-i0.1", "-s60000", server);
     await until(async () => (await pings()).some(({ bytesIn }) => bytesIn > 3_000), { what: "the large answers" });
     expect((await pings()).map(({ to }) => to.address)).toEqual([server]);
+
+    const send = "import socket, sys; socket.socket(type=socket.SOCK_DGRAM).sendto(b'A' * 5000, (sys.argv[1], 7003))";
+    await lab.ok("h1c1", "python3", "-c", send, server);
+    await flowTo(lab, "h1", server, 7_003, () => true);
+    expect((await flowsOf(lab, "h1", server)).map(({ port }) => port)).not.toContain(0x4141);
   });
 
   test("a list that has no room for a small flow says so, and a search finds the flow", async () => {
