@@ -19,7 +19,7 @@ import { permissionsOf, permits } from "./permissions.ts";
 const { address, prefix, name, list } = factFields;
 const port = v.optional(factFields.port);
 
-/** What one list allows one container, which may have stopped a moment ago. */
+/** The destinations that one list allows for one container. The container may have just stopped. */
 export type AllowlistFacts = Parsed<typeof AllowlistFacts>;
 const AllowlistFacts = v.object({
   /** The addresses from which the container sends. */

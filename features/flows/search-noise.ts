@@ -7,7 +7,7 @@ import { maxOf } from "../../base/lists.ts";
 import { setLatest } from "../../base/maps.ts";
 import type { Clock, Millis } from "../../base/time.ts";
 
-/** What happened to a query. A name that was allowed but does not exist is not reported, because it explains nothing. */
+/** The result of a query. A name that was allowed but does not exist is not reported, because it explains nothing. */
 interface Outcome {
   readonly isDenied: boolean;
   /** Whether the name is known to exist. Of denied names, this is known only for the mesh's own. */

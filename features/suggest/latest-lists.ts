@@ -1,5 +1,5 @@
 /**
- * Remembers the allowlists of containers by name, also after their removal, because a CI job is usually gone when its
+ * Remembers the allowlists of containers by name, even after their removal, because a CI job is usually gone when its
  * user asks for a suggestion. A restart of the router forgets the removed containers.
  */
 import { type AllowlistOwner, allowlistName } from "../../api/allowlists.ts";

@@ -100,7 +100,7 @@ describe("a suggestion", () => {
   const outcomes = fc.constantFrom({}, {}, {}, { answered: false }, { verdict: "denied" as const });
   const drawnFlows = fc.array(fc.tuple(fc.nat(), fc.nat(), fc.constantFrom(...services), outcomes), { maxLength: 30 });
 
-  test("permits the answered flows and no others, also when all containers have new addresses and other labels", () => {
+  test("permits the answered flows and no others, even when all containers have new addresses and other labels", () => {
     const property = fc.property(identities, drawnFlows, (all, drawn) => {
       const generation = (first: number) =>
         all.map(([namespace, own], at) => {

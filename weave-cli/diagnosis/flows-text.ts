@@ -6,7 +6,7 @@ import { dnsPort } from "../../host/filter/dns-ports.ts";
 import { bytes, duration, table } from "../render.ts";
 import { gapLines, serviceText, watchedLines } from "./flow-records-text.ts";
 
-/** What the user has asked for. */
+/** The filters of `weave flows`. */
 export interface Selection {
   readonly ends: readonly string[];
   readonly denied: boolean;

@@ -330,7 +330,7 @@ describe("a network's allowlist", () => {
     expect(() => plan("networks: { weave: { egress: [] } }")).toThrow("f:1: networks.weave");
   });
 
-  test("survives an export and --prune, also if it is empty or its network is a runtime's or gone", () => {
+  test("survives an export and --prune, even if it is empty or its network is a runtime's or gone", () => {
     const allowlists = [listOf("shared", []), listOf("shop_back", ["*.example", "[::1]:22"]), listOf("gone", [])];
     const { text } = exportOf({ ...mesh, allowlists, others: new Map([[vps, nothing]]) });
     expect(plan(text, { allowlists }, true).lines).toEqual(["add network gone"]);

@@ -1,4 +1,4 @@
-/** What a denied connection looks like to its programs, private names, and Docker inside a restricted container. */
+/** Tests how denied connections fail, names with private addresses, and Docker inside a restricted container. */
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { labKill, labStart } from "../../../weave-cli/lab/power.ts";
 import { type Box, isFull, soon } from "../support/container-lab.ts";
@@ -143,7 +143,7 @@ function journeyOn(lab: Lab, runtime: "docker" | "podman", hasIpv6Egress: boolea
     await lab.takeLeaks();
   });
 
-  test("the runtime's name for the host allows the host, also after a restart of the router", async () => {
+  test("the runtime's name for the host allows the host, even after a restart of the router", async () => {
     const name = runtime === "docker" ? "host.docker.internal" : "host.containers.internal";
     await run("job", `-l weave.egress=${name}:7 ${runtime === "docker" ? `--add-host ${name}:host-gateway` : ""}`);
     const held = await holdIn("job", [`tcp,${name},7`]);
@@ -161,7 +161,7 @@ function journeyOn(lab: Lab, runtime: "docker" | "podman", hasIpv6Egress: boolea
   return { run, holdIn, expectStates, far: () => far };
 }
 
-/** What an inner Docker needs. With Docker 20, `--privileged` fails on a machine whose root lacks any capability. */
+/** The privileges for an inner Docker. With Docker 20, `--privileged` fails on a machine whose root lacks any capability. */
 const privileges = `--cap-add SYS_ADMIN --cap-add NET_ADMIN ${["seccomp", "apparmor", "systempaths"].map((name) => `--security-opt ${name}=unconfined`).join(" ")}`;
 
 /** Runs the machine's own Docker inside a container, with the lab's images. */

@@ -63,7 +63,7 @@ function testWarnings(lab: ReturnType<typeof egressLab>, runtime: "docker" | "po
     expect(listed).not.toMatch(/^(app|free) /m);
   });
 
-  test("a label on a network of another driver is reported, also after its removal", async () => {
+  test("a label on a network of another driver is reported, even after its removal", async () => {
     await sh("h1", `${runtime} network create --label weave.egress=api.example.com forgot`);
     await run("job", "--rm --network forgot", "true");
     const warning = "the label weave.egress, which has no effect with the driver bridge";

@@ -11,7 +11,7 @@ type Lab = ReturnType<typeof egressLab>;
 export const registry = "registry.example.com";
 const path = "/usr/lib/postgresql/15/bin:/usr/sbin:/usr/bin:/bin";
 
-/** What the entry point of PostgreSQL's published image does with POSTGRES_PASSWORD. */
+/** Imitates how the entry point of PostgreSQL's published image uses POSTGRES_PASSWORD. */
 const startPostgres = `set -e
 export PGDATA=/var/lib/postgresql/data
 echo "$POSTGRES_PASSWORD" >/tmp/password
