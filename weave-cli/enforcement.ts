@@ -15,7 +15,7 @@ import { note, type OutputOptions, print, reportError } from "./output.ts";
 export interface WaitOptions extends OutputOptions {
   /** The longest wait, in milliseconds. */
   readonly timeout?: number;
-  readonly allHosts?: boolean;
+  readonly waitOffline?: boolean;
 }
 
 export interface Change {
@@ -50,7 +50,7 @@ export async function printEnforced<Result extends object>(
   result: Result,
   render: (result: Result) => string,
 ): Promise<void> {
-  const { json = false, allHosts = false } = options;
+  const { json = false, waitOffline = false } = options;
   if (!json) print({}, result, render);
   const enforcement = await awaitEnforcement(client, options, change).catch((error: WeaveError) => {
     const text = `the change is stored, but it is unknown which hosts enforce it: ${error.message}`;
@@ -58,7 +58,7 @@ export async function printEnforced<Result extends object>(
   });
   if (json) print({ json }, { ...result, enforcement }, () => "");
   else print({}, await withFingerprint(client, enforcement), enforcementText);
-  const names = namesBehind(enforcement, allHosts);
+  const names = namesBehind(enforcement, waitOffline);
   if (names.length === 0) return;
   const text = `the change is not enforced on ${abridged(names, namesShown)}. It stays stored, and weave status shows when all hosts enforce it`;
   process.exitCode = reportError(cliError("NOT_ENFORCED", text, { hosts: names.join(", ") }), json);
@@ -91,7 +91,7 @@ export async function enforcementWarning(client: Client): Promise<string | undef
 
 async function awaitEnforcement(
   client: Client,
-  { json = false, timeout = defaultWaitMs, allHosts = false }: WaitOptions,
+  { json = false, timeout = defaultWaitMs, waitOffline = false }: WaitOptions,
   change: Change,
 ): Promise<EnforcementView> {
   const deadline = performance.now() + timeout;
@@ -99,7 +99,7 @@ async function awaitEnforcement(
   const lastReport = () => client.call("GET /v1/enforcement", change);
   let isWaiting = true;
   const showProgress = async () => {
-    const names = namesBehind(await lastReport(), allHosts);
+    const names = namesBehind(await lastReport(), waitOffline);
     if (isWaiting && names.length > 0 && !json)
       note(`weave: waiting up to ${Math.ceil(leftMs() / 1_000)} s for ${abridged(names, namesShown)}`);
   };
@@ -110,7 +110,7 @@ async function awaitEnforcement(
     for (let isComplete = true; ; isComplete = false) {
       const timeoutMs = Math.min(leftMs(), barrierMsMax);
       const report = await client.call("GET /v1/enforcement", { ...change, timeoutMs, isComplete });
-      const awaits = { enforced: false, pending: true, offline: allHosts, failed: timeout - leftMs() < retriesMs };
+      const awaits = { enforced: false, pending: true, offline: waitOffline, failed: timeout - leftMs() < retriesMs };
       if (!report.hosts.some(({ state }) => awaits[state]) || leftMs() === 0) return report;
       await sleep(Math.min(pollMs, leftMs()));
     }
@@ -120,8 +120,10 @@ async function awaitEnforcement(
   }
 }
 
-function namesBehind({ hosts }: EnforcementView, allHosts: boolean): readonly string[] {
-  return hosts.flatMap(({ name, state }) => (state === "enforced" || (state === "offline" && !allHosts) ? [] : name));
+function namesBehind({ hosts }: EnforcementView, waitOffline: boolean): readonly string[] {
+  return hosts.flatMap(({ name, state }) =>
+    state === "enforced" || (state === "offline" && !waitOffline) ? [] : name,
+  );
 }
 
 /**

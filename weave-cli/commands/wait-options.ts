@@ -13,7 +13,7 @@ export function withWaitOptions(made: Command): Command {
       `how long to wait until the hosts enforce the change, such as 10s or 5m (default: ${defaultWaitMs / 1_000}s)`,
       parseWaitMs,
     )
-    .option("--all-hosts", "also wait for offline hosts, and fail without them");
+    .option("--wait-offline", "also wait for offline hosts, and fail without them");
 }
 
 function parseWaitMs(text: string): number {

@@ -49,8 +49,11 @@ async function edit(verb: "add" | "rm", words: readonly string[], options: Optio
   const { json = false, network, mesh = false } = options;
   if (mesh && network === undefined)
     throw apiError("API_REQUEST_INVALID", "--mesh needs --network NAME, because only a network has a mesh-wide list");
-  if (!mesh && (options.timeout !== undefined || options.allHosts))
-    throw apiError("API_REQUEST_INVALID", "--timeout and --all-hosts need --mesh, because other lists bind one host");
+  if (!mesh && (options.timeout !== undefined || options.waitOffline))
+    throw apiError(
+      "API_REQUEST_INVALID",
+      "--timeout and --wait-offline need --mesh, because other lists bind one host",
+    );
   const [container, ...texts] = network === undefined ? words : [undefined, ...words];
   // Accept commas too, so that a label's value can be pasted.
   const entries = texts.flatMap((text) => text?.split(/[\s,]+/) ?? []).filter((entry) => entry !== "");

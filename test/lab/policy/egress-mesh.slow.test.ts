@@ -135,7 +135,7 @@ test("the list holds from the first instruction after a reboot, while the admin 
 
 test("deleting the list frees the containers and their DNS queries", async () => {
   await labStart(lab.name, "h1");
-  const deleted = await sh("h1", `weave egress unrestrict ci --all-hosts --timeout 2m`);
+  const deleted = await sh("h1", `weave egress unrestrict ci --wait-offline --timeout 2m`);
   expect(deleted).toMatch(/^- allowlist of the network ci\n.*enforced on 2 of 2 hosts$/s);
   for (const url of [forbidden.ipv4, "example.net"]) expect(await gets("h2", url), url).toBe(true);
 });

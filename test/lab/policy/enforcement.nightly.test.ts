@@ -101,11 +101,11 @@ test("a mesh file that confines a host still reports that the host does not enfo
   expect([status, await open()]).toEqual([1, "h3"]);
 });
 
-test("an offline host fails a command only with --all-hosts, and the admin notices when it has caught up", async () => {
+test("an offline host fails a command only with --wait-offline, and the admin notices when it has caught up", async () => {
   await lock.stop();
   await soon(open).toBe("");
   expect(await sh("h1", `weave policy apply ${policyFile}`)).toContain("enforced on 4 of 5 hosts");
-  const strict = await attempt("h1", `weave policy apply --all-hosts --timeout 1s ${policyFile}`);
+  const strict = await attempt("h1", `weave policy apply --wait-offline --timeout 1s ${policyFile}`);
   expect(strict).toMatchObject({ status: 1, stderr: expect.stringContaining("not enforced on h5.") });
   await labStart(lab.name, "h5");
   await soon(known).toBe("h1 ok, h2 ok, h3 ok, h4 ok, h5 ok");
