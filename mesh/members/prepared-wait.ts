@@ -8,7 +8,7 @@
  * - The mesh has run before, and every member has sent its records. At least one of these members took part in the
  *   running mesh, and so is not just another newly prepared admin.
  * - Nothing shows that the mesh has run, the preparation is less than a day old, and another new machine has arrived.
- * - The user ends the wait with `weave found`.
+ * - The user ends the wait with `weave bootstrap`.
  *
  * Meanwhile the admin tells the members that it waits, so that another admin admits and ejects hosts in its place.
  *
@@ -55,7 +55,7 @@ export type PreparedWaitInput =
   /** A message by which the admin `source` announces that it still waits. The payload is empty. */
   | { readonly kind: "unicast"; readonly source: PeerKey; readonly payload: Uint8Array }
   | { readonly kind: "unix-time"; readonly unixMs: number }
-  /** The user ends the wait with `weave found`. */
+  /** The user ends the wait with `weave bootstrap`. */
   | { readonly kind: "found" };
 
 export type PreparedWaitOutput =

@@ -133,7 +133,7 @@ describe("the first start", () => {
     expect(world.violations).toEqual([]);
   });
 
-  it("data that is more than a day old begins a mesh only after `weave found` on one admin", () => {
+  it("data that is more than a day old begins a mesh only after `weave bootstrap` on one admin", () => {
     const site = new Site(1, 2, 1, 2 * dayMs);
     const first = site.admins[0] as Host;
     for (const host of site.world.hosts) host.start();

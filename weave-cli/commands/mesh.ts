@@ -190,12 +190,12 @@ export function addCommands(program: Command): void {
     .action(lazily(async () => (await import("../membership/connect.ts")).connect));
 
   command(program, {
-    usage: "found",
-    summary: "Found a new mesh without waiting for missing hosts",
+    usage: "bootstrap",
+    summary: "Start a new mesh without waiting for missing hosts",
     details:
       "Hosts with --password-file or --open found their mesh when all hosts that they name have answered. To list the missing ones, run weave status. Run this command on one host only, and only if no missing host is in a mesh already. Otherwise you get two meshes, which cannot merge. The missing hosts join when they connect. In a mesh with invitations, run it on an admin if no host has an address range any more. On an admin from weave prepare, it ends the wait for the other hosts and their records.",
-    examples: [["found", ""]],
-  }).action(lazily(async () => (await import("../membership/connect.ts")).found));
+    examples: [["bootstrap", ""]],
+  }).action(lazily(async () => (await import("../membership/connect.ts")).bootstrap));
 
   command(program, {
     usage: "reset",

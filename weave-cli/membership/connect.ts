@@ -1,4 +1,4 @@
-/** `weave connect` changes the targets that the router keeps connecting to; `weave found` stops waiting for them. */
+/** `weave connect` changes the targets that the router keeps connecting to; `weave bootstrap` stops waiting for them. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../../api/client.ts";
 import { parseConfigFile } from "../../api/config-file.ts";
@@ -37,8 +37,8 @@ export async function connect(
 
 const removalText = (target: string) => `removed the target ${target}`;
 
-/** Runs `weave found`, which founds the mesh without waiting for the hosts that have not answered. */
-export async function found({ json = false }: { readonly json?: boolean }): Promise<void> {
+/** Runs `weave bootstrap`, which founds the mesh without waiting for the hosts that have not answered. */
+export async function bootstrap({ json = false }: { readonly json?: boolean }): Promise<void> {
   const client = new WeaveClient();
   // A host that already has an address ring waits only if it is an admin from `weave prepare`, which gets its own text.
   const hasRing = (await client.call("GET /v1/status")).ipam.range !== null;

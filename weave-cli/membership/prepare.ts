@@ -61,7 +61,7 @@ export async function prepare(directory: string, admins: readonly string[], opti
     return `${table([["FILE", "FOR"], ...rows])}
 
 Copy each machine's file to /etc/weave/token with mode 0600, and run there: weave join /etc/weave/token
-Start the machines within a day. After that, a new mesh begins only when you run weave found on an admin.`;
+Start the machines within a day. After that, a new mesh begins only when you run weave bootstrap on an admin.`;
   });
 }
 

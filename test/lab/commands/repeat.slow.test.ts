@@ -81,9 +81,9 @@ const rows: readonly Row[] = [
   ["h2", "reset --force"],
 ];
 
-/** They only read, run for ever, or make a new secret each time. `found` has a test of its own below, `cluster k3s` one in test/kubernetes/k3s-guides, and `egress` one in ../policy/egress-lists.slow.test.ts. */
+/** They only read, run for ever, or make a new secret each time. `bootstrap` has a test of its own below, `cluster k3s` one in test/kubernetes/k3s-guides, and `egress` one in ../policy/egress-lists.slow.test.ts. */
 const declareNothing =
-  /^(diff|export|status|doctor|trace|map|logs|ps|ipam|flows|events|capture|report|version|completion|complete-words|man|kube-controller|invite|prepare|found|cluster k3s|egress .*|.* (ls|lookup|show|explain|suggest))$/;
+  /^(diff|export|status|doctor|trace|map|logs|ps|ipam|flows|events|capture|report|version|completion|complete-words|man|kube-controller|invite|prepare|bootstrap|cluster k3s|egress .*|.* (ls|lookup|show|explain|suggest))$/;
 
 function leavesOf(command: Command): readonly string[] {
   return command.commands.flatMap((one) =>
@@ -150,7 +150,7 @@ describe("two hosts", () => {
     expect(await changed("h2", "reset")).toBe(false);
     // A host without an identity can have settings.
     expect([await changed("h2", "set relay=off"), await changed("h2", "reset --force")]).toEqual([true, true]);
-    expect(await changed("h1", "found")).toBe(false);
+    expect(await changed("h1", "bootstrap")).toBe(false);
     // The name has ended with the route's approval.
     expect((await shell("h1", "weave dns lookup printer")).status).toBe(4);
   });

@@ -218,14 +218,14 @@ describe("with a password", () => {
 });
 
 describe("with --open", () => {
-  test("status names a missing host, and weave found ends the wait", async () => {
+  test("status names a missing host, and weave bootstrap ends the wait", async () => {
     await resetAll();
     const launch = (host: string) => weave(host, "launch", "--open", "--name", host, ...hosts.map(underlayOf));
     await onAll(launch, ["h1", "h2"]);
-    const waiting = new RegExp(`waiting for ${underlayOf("h3")}\\. .*weave found`);
+    const waiting = new RegExp(`waiting for ${underlayOf("h3")}\\. .*weave bootstrap`);
     await until(async () => waiting.test((await tries("h2", "status")).stdout), { what: "the missing host" });
     expect(await meshOf("h1")).toBeNull();
-    await weave("h2", "found");
+    await weave("h2", "bootstrap");
     await launch("h3");
     await onAll(awaitReady);
     expect(await statesOn("h3")).toEqual(["h1 member", "h2 admin", "h3 member"]);

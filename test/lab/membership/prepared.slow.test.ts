@@ -43,9 +43,9 @@ test("a user without root or a router prepares a mesh, and no secret is printed 
 
 test("an admin waits at its first start, and the hosts form one mesh", async () => {
   expect(await join("h1")).toContain("has started with an empty disk");
-  expect(await tries("h1", "invite")).toMatchObject(failure(5, "weave found"));
+  expect(await tries("h1", "invite")).toMatchObject(failure(5, "weave bootstrap"));
   // The simulator covers the start without this command, which takes 75 seconds.
-  await weave("h1", "found");
+  await weave("h1", "bootstrap");
   await Promise.all(["h2", "h3"].map(join));
   await Promise.all(["h2", "h3"].map(awaitReady));
   await lab.settled("h1", "h2", "h3");
