@@ -177,17 +177,26 @@ export function addCommands(program: Command): void {
     usage: "connect <peers...>",
     summary: "Connect to more hosts",
     details:
-      "Fails if a host refuses this one, for example because it is in another mesh. The router keeps trying, also after a restart, until you use --remove. Run it on one member: when a host answers, all members that this one reaches learn the address and dial it.",
+      "Fails if a host refuses this one, for example because it is in another mesh. The router keeps trying, also after a restart, until you run weave forget. Run it on one member: when a host answers, all members that this one reaches learn the address and dial it.",
     examples: [
       ["connect host3", ""],
       ["connect tls://mesh.example.com:443", "from a network that permits only HTTPS"],
       ["connect --replace host1 host2", "only these"],
-      ["connect --remove host3", "by its name, or by the address that you gave"],
     ],
   })
     .option("--replace", "stop trying all hosts that are not listed")
-    .addOption(new Option("--remove", "stop trying these hosts; established connections stay").conflicts("replace"))
     .action(lazily(async () => (await import("../membership/connect.ts")).connect));
+
+  command(program, {
+    usage: "forget <peers...>",
+    summary: "Stop trying to connect to hosts",
+    details:
+      "PEERS are host names, or addresses that you gave to weave launch or weave connect. Established connections stay open, and the hosts remain members of the mesh. To remove a member, use weave host rm.",
+    examples: [
+      ["forget host3", ""],
+      ["forget 203.0.113.10", "weave status targets lists the addresses"],
+    ],
+  }).action(lazily(async () => (await import("../membership/connect.ts")).forget));
 
   command(program, {
     usage: "bootstrap",

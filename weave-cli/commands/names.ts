@@ -3,7 +3,6 @@
 /** Maps the commands of Weave Net to their equivalents here, so that scripts written for Weave Net keep working. */
 export const weaveNetCommands: ReadonlyMap<string, readonly string[]> = new Map([
   ["rmpeer", ["host", "rm"]],
-  ["forget", ["connect", "--remove"]],
   ["dns-add", ["dns", "add"]],
   ["dns-remove", ["dns", "rm"]],
   ["dns-lookup", ["dns", "lookup"]],

@@ -1,4 +1,7 @@
-/** `weave connect` changes the targets that the router keeps connecting to; `weave bootstrap` stops waiting for them. */
+/**
+ * `weave connect` and `weave forget` change the targets that the router keeps connecting to. `weave bootstrap` stops
+ * waiting for them.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../../api/client.ts";
 import { parseConfigFile } from "../../api/config-file.ts";
@@ -20,9 +23,8 @@ const joinAdvice = `A host joins a mesh with invitations by a token:
 
 export async function connect(
   peers: readonly string[],
-  options: { readonly json?: boolean; readonly replace?: boolean; readonly remove?: boolean },
+  options: { readonly json?: boolean; readonly replace?: boolean },
 ): Promise<void> {
-  if (options.remove === true) return forget(peers, options);
   const began = performance.now();
   const client = new WeaveClient();
   const before = options.replace === true ? (await client.call("GET /v1/status")).targets : [];
@@ -87,12 +89,12 @@ function refusal(refused: readonly ConnectionView[], { router, ipam }: StatusVie
     ...refused.map((connection) => failureText({ ...connection, reasonAgeMs: null })),
     ...(isOtherKey && router.admission === "invitation" ? [joinAdvice] : []),
     ...ipam.otherMeshes.map(({ advice }) => `To make one mesh of the two: ${advice}`),
-    `The router keeps trying until you run: weave connect --remove ${remotes}`,
+    `The router keeps trying until you run: weave forget ${remotes}`,
   ];
   return cliError("CONNECT_REFUSED", lines.join("\n"), { targets: remotes });
 }
 
-async function forget(peers: readonly string[], options: { readonly json?: boolean }): Promise<void> {
+export async function forget(peers: readonly string[], options: { readonly json?: boolean }): Promise<void> {
   const client = new WeaveClient();
   const status = await client.call("GET /v1/status");
   const targets = peers.flatMap((peer) => targetsOf(peer, status));

@@ -48,7 +48,7 @@ test("with a public source address, a host dials and probes only the private add
   expect([await dials(), await probes()]).toEqual([0, 0]);
   await lab.client("h2").call("POST /v1/connect", { targets: ["192.168.56.9"] });
   await eventually(dials).toBeGreaterThan(0);
-  await weave("h2", "connect", "--remove", "192.168.56.9");
+  await weave("h2", "forget", "192.168.56.9");
 });
 
 test.each([

@@ -19,7 +19,7 @@ const rows: readonly Row[] = [
   ["h2", "set relay=off", ["set relais=off", 2]],
   ["h2", "set --default relay"],
   ["h2", "connect 10.99.0.1"],
-  ["h2", "connect --remove 10.99.0.1", ["connect --remove h9", 4]],
+  ["h2", "forget 10.99.0.1", ["forget h9", 4]],
   ["h2", "cluster join shop"],
   ["h1", "cluster approve h2 shop", ["cluster approve h2", 2]],
   ["h1", "cluster approve --undo h2", ["cluster approve --undo h9", 4]],

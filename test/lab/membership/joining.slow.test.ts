@@ -306,8 +306,8 @@ describe("hosts find each other at new addresses, after a restart without flags"
   });
 
   test("the host that shared a name removes it", async () => {
-    await expect(sh("h2", "weave connect --remove home.example")).rejects.toThrow("Run this command there");
-    await sh("h1", "weave connect --remove home.example");
+    await expect(sh("h2", "weave forget home.example")).rejects.toThrow("Run this command there");
+    await sh("h1", "weave forget home.example");
     expect(await targetsOfH2()).not.toContain("home.example");
   });
 

@@ -30,7 +30,7 @@ async function expectConnectedTo(name: string): Promise<void> {
 beforeAll(async () => {
   await weave("h4", "reset");
   await weave("h1", "host", "rm", "h4");
-  for (const host of [home, office]) await weave(host, "connect", "--remove", "10.99.0.4");
+  for (const host of [home, office]) await weave(host, "forget", "10.99.0.4");
   const phrase = await lab.ok("h1", "cat", "/var/lib/weave/recovery-phrase");
   await lose("h1");
   await lab.ok(home, "sh", "-c", 'echo "$0" | weave recover && echo "$0" | weave host rm h1', phrase);
