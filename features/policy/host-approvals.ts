@@ -95,7 +95,7 @@ export class HostApprovals {
       const problem = `the host ${name} gets no access by its name from ${abridged(ids, 3)}`;
       return holders.length > 1
         ? `${problem}, because several hosts have that name. Run weave host rename on an admin`
-        : `${problem}, because no admin has approved it. If it is your machine, run on an admin: weave host approve ${name}`;
+        : `${problem}, because no admin has approved it. If it is your machine, run on an admin: weave host trust ${name}`;
     });
   }
 

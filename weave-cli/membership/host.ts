@@ -28,7 +28,7 @@ export async function rename(host: string, name: string, { json = false }: { rea
   );
 }
 
-export async function approve(host: string, options: WaitOptions): Promise<void> {
+export async function trust(host: string, options: WaitOptions): Promise<void> {
   const client = new WeaveClient();
   const { members } = await client.call("GET /v1/members");
   const member = findHost(
@@ -39,7 +39,7 @@ export async function approve(host: string, options: WaitOptions): Promise<void>
     throw apiError("PEER_UNKNOWN", `unknown host ${host}; weave host ls lists the members`, { peer: host });
   const { key, name, id } = member;
   const { changed } = await client.call("PUT /v1/settings/accepted", { key, name });
-  const render = () => `the host ${id} is approved as ${name}`;
+  const render = () => `the host ${id} is trusted as ${name}`;
   await printEnforced(client, options, { kinds: ["policies"] }, { changed, host: name, key }, render);
 }
 

@@ -79,7 +79,7 @@ export function exportOf(mesh: Mesh): Exported {
   });
   const leftOut = entries.flatMap((entry) => entry.leftOut);
   for (const { name } of unapproved)
-    leftOut.push(`${name}: its key, because no admin has run weave host approve ${name}`);
+    leftOut.push(`${name}: its key, because no admin has run weave host trust ${name}`);
   const text = [heading, ...leftOut.map((line) => commentOf(`Left out: ${line}`)), yamlOf(file)].join("\n");
   assertValid(text, mesh);
   return { file, text, leftOut };

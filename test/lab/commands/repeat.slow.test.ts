@@ -71,7 +71,7 @@ const rows: readonly Row[] = [
   ["h1", "setup-cni --bin-dir cni --conf-dir cni"],
   ["h1", "setup-cni --bin-dir cni --conf-dir cni --remove"],
   ["h1", "host rename h2 office", ["host rename h9 h1", 4]],
-  ["h1", "host approve office", ["host approve h9", 4]],
+  ["h1", "host trust office", ["host trust h9", 4]],
   ["h1", "host confine office weave", ["host confine office typo", 4]],
   ["h1", "host confine --undo office"],
   ["h1", "host rm office", ["host rm ofice", 4]],

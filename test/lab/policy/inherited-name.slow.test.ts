@@ -38,7 +38,7 @@ test("a new policy trusts the host that has the name", async () => {
 });
 
 test("a host that is renamed to a trusted name gains nothing", async () => {
-  expect(await sh("h1", "weave host rename h2 nas 2>&1")).toContain("weave host approve nas");
+  expect(await sh("h1", "weave host rename h2 nas 2>&1")).toContain("weave host trust nas");
   await lab.settled();
   await soon(() => reachedBy(client)).toEqual(["open"]);
 });
@@ -46,7 +46,7 @@ test("a host that is renamed to a trusted name gains nothing", async () => {
 test("creating the policies again does not approve the first holder of a name", async () => {
   await sh("h1", "weave policy rm default/allow-in && weave policy rm --cluster deny-not-in");
   for (const policy of Object.values(policies)) await lab.apply(policy);
-  expect(await says("h1", "weave status")).toContain("weave host approve nas");
+  expect(await says("h1", "weave status")).toContain("weave host trust nas");
   await soon(() => reachedBy(client)).toEqual(["open"]);
 });
 
@@ -60,16 +60,16 @@ test("a new machine under the old name gains nothing, even if the policies are c
   for (const policy of Object.values(policies)) await lab.apply(policy);
   await lab.settled();
   for (const sender of [client, "h2"]) await soon(() => reachedBy(sender)).toEqual(["open"]);
-  expect(await says("h1", "weave status")).toContain("weave host approve h2");
+  expect(await says("h1", "weave status")).toContain("weave host trust h2");
   const explain = (from: Box) =>
     says("h1", `weave policy explain ${from.address} ${servers.get("allow-in")!.address}:80`);
-  expect(await explain(client)).toContain("weave host approve h2");
-  expect(await explain(servers.get("open")!)).not.toContain("weave host approve");
+  expect(await explain(client)).toContain("weave host trust h2");
+  expect(await explain(servers.get("open")!)).not.toContain("weave host trust");
 });
 
 test("only an admin's approval gives it the access", async () => {
-  expect(await says("h2", "weave host approve h2")).toContain("not an admin");
-  await sh("h1", "weave host approve h2");
+  expect(await says("h2", "weave host trust h2")).toContain("not an admin");
+  await sh("h1", "weave host trust h2");
   await soon(() => reachedBy(client)).toEqual(trusted);
-  expect(await says("h1", "weave status")).not.toContain("weave host approve");
+  expect(await says("h1", "weave status")).not.toContain("weave host trust");
 });
