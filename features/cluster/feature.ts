@@ -218,7 +218,7 @@ export class NodeRole implements Feature {
     if (member.terms.cluster !== undefined || (host === self && isDedicated))
       throw refused(`${member.name} is a node already: a cluster runs its router`);
     if (member.terms.networks !== undefined)
-      throw refused(`${member.name} is confined. On an admin, run weave host confine --undo ${member.name}`);
+      throw refused(`${member.name} is confined. On an admin, run weave host unconfine ${member.name}`);
   }
 
   /** @throws CLUSTER_UNKNOWN */

@@ -43,20 +43,26 @@ export function addCommands(program: Command): void {
 
   withWaitOptions(
     command(host, {
-      usage: "confine <host> [networks...]",
+      usage: "confine <host> <networks...>",
       summary: "Set the networks that a host may use",
       details:
         "Run it on an admin. NETWORKS replace those that the host had; the default network is named weave. The command waits until the other hosts enforce the change, also for open connections. After weave route approve --use a confined host can use a route too.\n\nA host that joined with weave invite --network uses further networks only after its own root has run weave host accept.",
       examples: [
         ["host confine vps weave", "only the default network"],
         ["host confine vps weave shop_back", ""],
-        ["host confine --undo vps", "all networks and routes"],
       ],
     }),
   )
-    .option("--undo", "let the host use all networks")
     .addOption(allowOutdatedOption())
     .action(checkingConfinement(lazily(async () => (await import("../membership/host.ts")).confine)));
+
+  command(host, {
+    usage: "unconfine <host>",
+    summary: "Let a confined host use all networks and routes",
+    details:
+      "Run it on an admin. A host that joined with weave invite --network uses the other networks only after root on that host has run weave host accept --all.",
+    examples: [["host unconfine vps", ""]],
+  }).action(checkingConfinement(lazily(async () => (await import("../membership/host.ts")).unconfine)));
 
   command(host, {
     usage: "accept [networks...]",

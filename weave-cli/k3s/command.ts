@@ -179,7 +179,7 @@ function assertMayServe(cluster: string, { ipam }: StatusView, own: MemberView |
   const refusal = (reason: string) => apiError("NODE_ROLE_REFUSED", `this host cannot be the server: ${reason}`);
   if (ipam.mode === "routed") throw refusal("its mesh is routed, and a cluster in several sites needs a bridged one");
   if (own?.cluster) throw refusal(`the cluster ${own.cluster} runs its router`);
-  if (own?.networks) throw refusal(`it is confined. On an admin, run weave host confine --undo ${own.name}`);
+  if (own?.networks) throw refusal(`it is confined. On an admin, run weave host unconfine ${own.name}`);
   if (own?.nodeRole && own.nodeRole.state !== "ended" && own.nodeRole.cluster !== cluster)
     throw refusal(
       `it is a node of ${own.nodeRole.cluster}. Use --name ${own.nodeRole.cluster}, or run weave cluster leave`,

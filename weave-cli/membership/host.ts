@@ -9,7 +9,7 @@ import type { MembersView } from "../../api/members.ts";
 import { ownNetworksText, unacceptedGrant, usableNetworks } from "../../api/network-limit.ts";
 import { escapeControls } from "../../base/printable.ts";
 import { printEnforced, type WaitOptions } from "../enforcement.ts";
-import { note, print } from "../output.ts";
+import { note, type OutputOptions, print } from "../output.ts";
 import { type EjectOptions, eject, membersText, waitingText } from "./members.ts";
 
 export async function list({ json = false }: { readonly json?: boolean }): Promise<void> {
@@ -45,20 +45,26 @@ export async function trust(host: string, options: WaitOptions): Promise<void> {
 
 export async function confine(
   host: string,
-  named: readonly string[],
-  {
-    undo = false,
-    allowOutdated = false,
-    ...options
-  }: WaitOptions & { readonly undo?: boolean; readonly allowOutdated?: boolean },
+  networks: readonly string[],
+  { allowOutdated = false, ...options }: WaitOptions & { readonly allowOutdated?: boolean },
 ): Promise<void> {
-  if (undo === named.length > 0)
-    throw invalidField(
-      "networks",
-      `name the networks that ${host} may use, such as weave, or use --undo alone to allow all`,
-    );
-  const networks = undo ? null : [...new Set(named)];
   const client = new WeaveClient();
+  const { key, result, render } = await grantNetworks(client, host, [...new Set(networks)], allowOutdated);
+  await printEnforced(client, options, { kinds: ["members"], except: [key ?? host] }, result, render);
+}
+
+export async function unconfine(host: string, options: OutputOptions): Promise<void> {
+  const { result, render } = await grantNetworks(new WeaveClient(), host, null, false);
+  print(options, result, render);
+}
+
+/** Sets the networks that `host` may use, where null means all. Returns the host's key and the command's output. */
+async function grantNetworks(
+  client: WeaveClient,
+  host: string,
+  networks: readonly string[] | null,
+  allowOutdated: boolean,
+) {
   const { changed } = await client.call("POST /v1/members/confine", { peer: host, networks, allowOutdated });
   const { members } = await client.call("GET /v1/members");
   const member = findHost(host, members, ({ state }) => state !== "ejected");
@@ -69,8 +75,7 @@ export async function confine(
       networks === null ? `${host} may use all networks` : `${host} is confined to ${networks.join(", ")}`;
     return member && waiting ? `${granted}\n${waitingText(member)}` : granted;
   };
-  if (undo) print(options, result, render);
-  else await printEnforced(client, options, { kinds: ["members"], except: [member?.key ?? host] }, result, render);
+  return { key: member?.key, result, render };
 }
 
 export async function accept(
@@ -89,8 +94,8 @@ export async function accept(
     const now = `this host may use ${(own && ownNetworksText(own)) ?? "all networks"}`;
     const missing = named.filter((name) => usable?.includes(name) === false);
     if (usable === undefined || (!all && missing.length === 0)) return now;
-    const words = all ? `--undo ${router.name}` : [router.name, ...usable, ...missing].join(" ");
-    return `${now}\nFor ${all ? "all networks" : missing.join(", ")}, an admin must also run: weave host confine ${words}`;
+    const words = all ? `unconfine ${router.name}` : ["confine", router.name, ...usable, ...missing].join(" ");
+    return `${now}\nFor ${all ? "all networks" : missing.join(", ")}, an admin must also run: weave host ${words}`;
   });
 }
 

@@ -32,7 +32,7 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
     await onController("dns", "approve", "*.shop", "visitor");
     await onController("network", "create", "robots");
     await onController("host", "confine", "visitor", "weave", "robots");
-    await onController("host", "confine", "visitor", "--undo");
+    await onController("host", "unconfine", "visitor");
     await onController("host", "rename", "visitor", "office");
     const policy = networkPolicy("default/closed", { podSelector: {} });
     await inPod("deployment/weave-controller", "sh", "-c", `echo '${JSON.stringify(policy)}' | weave policy apply -`);

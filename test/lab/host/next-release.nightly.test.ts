@@ -191,7 +191,7 @@ test("older hosts cut off a host whose terms they cannot read, and a downgraded 
   await soon(() => levelProblem("h2")).toContain("so h2 blocks all traffic of renamed");
   await switchRelease(lab.name, "h1", releases.next);
   await soon(answering).toBe(all);
-  await onAdmin("host confine --undo renamed");
+  await onAdmin("host unconfine renamed");
   await soon(() => lab.pings(boxes.friend, boxes.oldBlog.address)).toBe(true);
 });
 

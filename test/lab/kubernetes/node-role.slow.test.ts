@@ -155,7 +155,7 @@ test("an admin ends the role by withdrawing its approval, or suspends it by a co
   await takeRole();
   await sh("h1", "weave host confine h2 weave");
   await soon(condition).toMatchObject({ message: expect.stringContaining("confined") });
-  await sh("h1", "weave host confine --undo h2");
+  await sh("h1", "weave host unconfine h2");
   await soon(condition).toMatchObject({ status: "False" });
 });
 

@@ -109,7 +109,7 @@ test("an approval opens just its part of a route, and the admin can widen the ne
   await lab.settled();
   expect(await site.seenAs(vps, machine)).toBeUndefined();
 
-  await weave(home, "host", "confine", "--undo", vps);
+  await weave(home, "host", "unconfine", vps);
   await Promise.all([reaches(spy, cache), hasKernelPath(true), site.becomes(vps, machine, siteAddressOf(office))]);
   await lab.settled();
   expect(await namesOn(office)).toContain("spy");

@@ -64,7 +64,7 @@ test("the friend stays in its network when the admin ends the confinement, and b
   expect(members.flatMap(({ limit }) => limit ?? [])).toHaveLength(1);
 
   const awaited = /h2 joined for fewer networks, and uses shared\. .*: weave host accept --all/;
-  expect(await weave(admin, "host", "confine", "--undo", friend)).toMatch(awaited);
+  expect(await weave(admin, "host", "unconfine", friend)).toMatch(awaited);
   expect(await weave(admin, "host", "ls")).toMatch(awaited);
   expect((await tries(admin, "host", "accept", friend)).stderr).toContain("Run there: weave host accept --all");
   await site.becomes(member, machine, gateway);

@@ -223,7 +223,7 @@ test("the publishing host gets answers only for public addresses, and only of ap
   expect(await listed()).toMatch(/^7101.*active/m);
   expect(await answeredSources("lobby", ["192.168.1.50", "172.30.0.1", ofHome, "198.18.0.1"])).toEqual(["198.18.0.1"]);
   // A confined host's next packets would not even arrive, and the container's own rules must hold too.
-  await sh(home, `weave host confine --undo ${vps}`);
+  await sh(home, `weave host unconfine ${vps}`);
   expect(await answeredSources("lobby2", ["198.18.0.1"])).toEqual([]);
   await sh(home, `weave publish approve --undo ${vps} lobby 7002-7003/udp`);
   await lab.settled();
