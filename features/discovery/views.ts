@@ -137,7 +137,7 @@ export class DiscoveryViews {
       if (state === "confined")
         return `${problem}, because ${name} may not use that network. An admin can change that with weave host confine. ${revoke}`;
       if (state === "removed")
-        return `${problem}, because ${name} has been removed from the mesh. If that was a mistake, an admin can run weave host rm --undo ${name}. ${revoke}`;
+        return `${problem}, because ${name} has been removed from the mesh. If that was a mistake, an admin can run weave host readmit ${name}. ${revoke}`;
       if (state === "replaced")
         return `${problem}, because a host with another key has taken that name. If you trust it, run weave discovery approve ${name} ${network}. ${revoke}`;
       return [];

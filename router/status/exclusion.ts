@@ -13,7 +13,7 @@ export function exclusionOf({ members, mesh }: Pick<RouterStatus, "members" | "m
   const own = members.hosts.find(({ peer }) => peer === mesh.key);
   if (own?.state === "ejected") {
     const admin = members.hosts.find(({ peer }) => peer === own.by)?.name || "an admin";
-    return `${admin} ejected this host from the mesh. To join again, ${joinAgain[members.admission]}. After a mistake, run \`weave host rm --undo ${own.id}\` on ${admin}`;
+    return `${admin} ejected this host from the mesh. To join again, ${joinAgain[members.admission]}. After a mistake, run \`weave host readmit ${own.id}\` on ${admin}`;
   }
   // A member ignores refusals, because any host can send one. Only a signed ejection counts.
   if (own !== undefined || mesh.refusedAs === undefined) return undefined;

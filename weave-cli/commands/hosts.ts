@@ -1,6 +1,6 @@
 /** `weave host ...`. */
 
-import { type Command, Option } from "commander";
+import type { Command } from "commander";
 import { allowOutdatedOption, checkingConfinement, command, lazily } from "./command.ts";
 import { withWaitOptions } from "./wait-options.ts";
 
@@ -87,7 +87,6 @@ export function addCommands(program: Command): void {
         ["host rm host3", "its addresses return to the mesh after a day"],
         ["host rm --now host3", "if it will never return, and all other hosts are connected"],
         ["host rm --keep-token host3", "other hosts still need the token with which it joined"],
-        ["host rm --undo host3", ""],
       ],
     }),
   )
@@ -96,12 +95,14 @@ export function addCommands(program: Command): void {
       "return the addresses to the mesh now. If the host is alive, two containers may get the same address",
     )
     .option("--keep-token", "keep a token for several hosts valid. Anyone who has it can join, also the removed host")
-    .addOption(
-      new Option("--undo", "admit the hosts again; run it on the admin that removed them").conflicts([
-        "now",
-        "keepToken",
-      ]),
-    )
     .option("--phrase-file <FILE>", "read the recovery phrase from FILE")
     .action(lazily(async () => (await import("../membership/host.ts")).remove));
+
+  command(host, {
+    usage: "readmit <hosts...>",
+    summary: "Let removed hosts back into the mesh",
+    details:
+      "This undoes weave host rm. Run it within a day, on the admin that removed the hosts. HOSTS are names, or ids from weave host ls.",
+    examples: [["host readmit host3", ""]],
+  }).action(lazily(async () => (await import("../membership/host.ts")).readmit));
 }

@@ -120,7 +120,17 @@ export async function remove(hosts: readonly string[], options: EjectOptions): P
   const client = new WeaveClient();
   const { routes } = await client.call("GET /v1/routes");
   await eject(hosts, options);
-  if (options.undo !== true) noteLostRoutes(await client.call("GET /v1/members"), routes);
+  noteLostRoutes(await client.call("GET /v1/members"), routes);
+}
+
+export async function readmit(peers: readonly string[], options: OutputOptions): Promise<void> {
+  const client = new WeaveClient();
+  let changed = false;
+  for (const peer of peers) {
+    const answer = await client.call("POST /v1/members/admit", { peer });
+    changed ||= answer.changed;
+  }
+  print(options, { changed, peers }, () => `${peers.join(" ")} can connect again`);
 }
 
 /** Tells the user which routes have lost their gateway. `routes` is the list from before the hosts were removed. */

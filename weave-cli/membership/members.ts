@@ -161,23 +161,14 @@ interface PhraseOptions extends WaitOptions {
 
 export interface EjectOptions extends PhraseOptions {
   readonly now?: boolean;
-  readonly undo?: boolean;
   readonly keepToken?: boolean;
 }
 
 export async function eject(peers: readonly string[], options: EjectOptions): Promise<void> {
-  const { json = false, now = false, undo = false, keepToken = false } = options;
+  const { now = false, keepToken = false } = options;
   const client = new WeaveClient();
   const hosts = peers.join(" ");
   let changed = false;
-  if (undo) {
-    for (const peer of peers) {
-      const answer = await client.call("POST /v1/members/admit", { peer });
-      changed ||= answer.changed;
-    }
-    print({ json }, { changed, peers }, () => `${hosts} can connect again`);
-    return;
-  }
   await warnOfClocks(client);
   const before = await client.call("GET /v1/members");
   const { owners } = (await client.call("GET /v1/status")).ipam;
@@ -230,7 +221,7 @@ async function awaitedAbsentMembers(client: WeaveClient, { members }: MembersVie
 }
 
 function ejectionText(hosts: string, now: boolean, hadAddresses: boolean): string {
-  const undoAdvice = `If this was a mistake: weave host rm --undo ${hosts}`;
+  const undoAdvice = `If this was a mistake: weave host readmit ${hosts}`;
   if (!hadAddresses) return `ejected ${hosts}. ${undoAdvice}`;
   return now
     ? `ejected ${hosts}. The addresses return to the mesh now`
@@ -269,7 +260,7 @@ export interface RecoverOptions extends PhraseOptions {
 }
 
 const reviewAdvice = `All admissions, ejections and policies stay. If an attacker had an admin's rights, check them:
-  weave host ls      correct with weave host rm and weave host rm --undo
+  weave host ls      correct with weave host rm and weave host readmit
   weave policy ls    correct with weave policy apply and weave policy rm`;
 
 export async function recover({ dismiss = [], ...options }: RecoverOptions): Promise<void> {

@@ -38,7 +38,7 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
     await inPod("deployment/weave-controller", "sh", "-c", `echo '${JSON.stringify(policy)}' | weave policy apply -`);
     await expect.poll(() => lab.ok(outside, "weave", "policy", "ls"), patient).toContain("closed");
     await onController("host", "rm", "office");
-    await onController("host", "rm", "--undo", "office");
+    await onController("host", "readmit", "office");
     await expect.poll(members, patient).toEqual(expect.arrayContaining([...nodeNames, "office null"]));
   });
 

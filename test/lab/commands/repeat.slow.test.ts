@@ -75,7 +75,7 @@ const rows: readonly Row[] = [
   ["h1", "host confine office weave", ["host confine office typo", 4]],
   ["h1", "host unconfine office", ["host unconfine h9", 4]],
   ["h1", "host rm office", ["host rm ofice", 4]],
-  ["h1", "host rm --undo office"],
+  ["h1", "host readmit office"],
   ["h2", "recover --phrase-file phrase"],
   ["h2", "stop"],
   ["h2", "reset --force"],

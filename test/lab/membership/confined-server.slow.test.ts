@@ -178,6 +178,6 @@ test("approvals end with their host, and return with it", async () => {
   await storedButNotEnforced(home, "host", "rm", office);
   expect(await listed()).not.toMatch(/may publish|h3 may use/);
   expect((await lab.exec(home, "weave", "publish", "approve", office, "web", "80")).stderr).toContain("not a member");
-  await weave(home, "host", "rm", "--undo", office);
+  await weave(home, "host", "readmit", office);
   expect(await listed()).toMatch(/h3 may publish.*h3 may use/s);
 });

@@ -88,7 +88,7 @@ test("the ejected host reports why, and members do not warn about it", async () 
 });
 
 test("old session keys work only at a member that has not heard yet, and not through it", async () => {
-  await weave("h1", "host", "rm", "--undo", h4.id);
+  await weave("h1", "host", "readmit", h4.id);
   await lab.lab("start", "h4");
   for (const to of theirContainers) await reach(lab, "h4c1", to);
   for (const host of ["h1", "h3"]) await lab.lab("cut", "h4", host);

@@ -152,9 +152,9 @@ describe("after a mistake", () => {
     await weave("h2", "stop");
     await weave("h1", "host", "rm", "--now", "h2");
     await eventually(isOwner).toBe(false);
-    await weave("h1", "host", "rm", "--undo", "h2");
+    await weave("h1", "host", "readmit", "h2");
     expect(await weave("h1", "host", "rm", "h2")).toMatch(
-      /^ejected h2\. If this was a mistake: weave host rm --undo h2\nenforced on /,
+      /^ejected h2\. If this was a mistake: weave host readmit h2\nenforced on /,
     );
   });
 });
