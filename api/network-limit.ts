@@ -26,11 +26,11 @@ export interface UnacceptedGrant {
 /** Returns the networks that an admin has granted beyond the host's own limit, or undefined if there are none. */
 export function unacceptedGrant({ networks, limit }: Networks): UnacceptedGrant | undefined {
   if (limit === null) return undefined;
-  if (networks === null) return { networks: "all networks", command: "weave host accept --all" };
+  if (networks === null) return { networks: "all networks", command: "weave network accept --all" };
   const names = networks.flatMap((network) => (isAmong(limit, network) ? [] : network.name));
   if (names.length === 0) return undefined;
   const words = names.map(asWord);
-  return { networks: words.join(", "), command: `weave host accept ${words.join(" ")}` };
+  return { networks: words.join(", "), command: `weave network accept ${words.join(" ")}` };
 }
 
 /**

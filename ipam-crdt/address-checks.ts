@@ -94,5 +94,5 @@ export function outsideNetworks(
 /** The error message of a confined host that refuses another network. */
 export function confinementText(networks: readonly { readonly name: string }[]): string {
   const names = networks.map(({ name }) => name).join(", ") || "no network";
-  return `this host is confined to ${names}. Pass one of these networks to --network. Other networks need \`weave host confine\` on an admin, and \`weave host accept\` here if \`weave status\` shows a limit`;
+  return `this host is confined to ${names}. Pass one of these networks to --network. Other networks need \`weave host confine\` on an admin, and \`weave network accept\` here if \`weave status\` shows a limit`;
 }

@@ -728,7 +728,7 @@ const meshHasPassword = refused(
 );
 const limitIsFull = refused(
   "API_REQUEST_INVALID",
-  "this host cannot accept so many single networks. Use weave host accept --all",
+  "this host cannot accept so many single networks. Use weave network accept --all",
 );
 const keyNotFound = refused(
   "RECOVERY_KEY_UNKNOWN",

@@ -168,14 +168,14 @@ testVariants(
     return [usableNetworks(member)?.join() ?? "all", unacceptedGrant(member)?.command];
   },
   { token: [shared], granted: [shared, backups] },
-  ["shared", "weave host accept backups"],
+  ["shared", "weave network accept backups"],
   [
     ["token", "all", ["shared,backups", undefined]],
-    ["granted", "all", ["shared", "weave host accept --all"]],
+    ["granted", "all", ["shared", "weave network accept --all"]],
     ["granted", [shared], ["shared", undefined]],
-    ["granted", [movedShared], ["", "weave host accept shared"]],
-    ["granted", [shared, { ...backups, number: 0 }], ["shared", "weave host accept weave"]],
-    ["granted", [shared, { ...backups, name: "a; reboot" }], ["shared", "weave host accept NETWORK"]],
+    ["granted", [movedShared], ["", "weave network accept shared"]],
+    ["granted", [shared, { ...backups, number: 0 }], ["shared", "weave network accept weave"]],
+    ["granted", [shared, { ...backups, name: "a; reboot" }], ["shared", "weave network accept NETWORK"]],
   ],
 );
 

@@ -46,7 +46,7 @@ export function addCommands(program: Command): void {
       usage: "confine <host> <networks...>",
       summary: "Set the networks that a host may use",
       details:
-        "Run it on an admin. NETWORKS replace those that the host had; the default network is named weave. The command waits until the other hosts enforce the change, also for open connections. After weave route approve --use a confined host can use a route too.\n\nA host that joined with weave invite --network uses further networks only after its own root has run weave host accept.",
+        "Run it on an admin. NETWORKS replace those that the host had; the default network is named weave. The command waits until the other hosts enforce the change, also for open connections. After weave route approve --use a confined host can use a route too.\n\nA host that joined with weave invite --network uses further networks only after its own root has run weave network accept.",
       examples: [
         ["host confine vps weave", "only the default network"],
         ["host confine vps weave shop_back", ""],
@@ -60,22 +60,9 @@ export function addCommands(program: Command): void {
     usage: "unconfine <host>",
     summary: "Let a confined host use all networks and routes",
     details:
-      "Run it on an admin. A host that joined with weave invite --network uses the other networks only after root on that host has run weave host accept --all.",
+      "Run it on an admin. A host that joined with weave invite --network uses the other networks only after root on that host has run weave network accept --all.",
     examples: [["host unconfine vps", ""]],
   }).action(checkingConfinement(lazily(async () => (await import("../membership/host.ts")).unconfine)));
-
-  command(host, {
-    usage: "accept [networks...]",
-    summary: "Agree that this host uses more networks than it joined for",
-    details:
-      "A host that joined with a token for some networks stays in those, whatever an admin grants later. Run this command on that host to let it use NETWORKS too, as soon as an admin grants them with weave host confine. weave status shows a grant that waits for you.\n\nThe network weave gives this host an address on the mesh, and its programs the mesh's names. With --all they also use the routes to private networks. Only weave reset takes an agreement back.",
-    examples: [
-      ["host accept backups", "one more network"],
-      ["host accept --all", "all networks, also future ones"],
-    ],
-  })
-    .option("--all", "use all networks that an admin grants")
-    .action(lazily(async () => (await import("../membership/host.ts")).accept));
 
   withWaitOptions(
     command(host, {

@@ -39,4 +39,17 @@ export function addCommands(program: Command): void {
     details: "Run it on any host. It fails while a reachable host uses the network.",
     examples: [["network rm db", ""]],
   }).action(lazily(async () => (await import("../networks/network.ts")).remove));
+
+  command(network, {
+    usage: "accept [networks...]",
+    summary: "Agree that this host uses more networks than it joined for",
+    details:
+      "A host that joined with a token for some networks stays in those, whatever an admin grants later. Run this command on that host to let it use NETWORKS too, as soon as an admin grants them with weave host confine. weave status shows a grant that waits for you.\n\nThe network weave gives this host an address on the mesh, and its programs the mesh's names. With --all they also use the routes to private networks. Only weave reset takes an agreement back.",
+    examples: [
+      ["network accept backups", "one more network"],
+      ["network accept --all", "all networks, also future ones"],
+    ],
+  })
+    .option("--all", "use all networks that an admin grants")
+    .action(lazily(async () => (await import("../membership/host.ts")).accept));
 }

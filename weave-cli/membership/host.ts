@@ -1,4 +1,4 @@
-/** `weave host ...`. */
+/** `weave host ...`, and `weave network accept`, which is this host's side of `weave host confine`. */
 
 import type { RouteView } from "../../api/announced-routes.ts";
 import { WeaveClient } from "../../api/client.ts";
@@ -100,16 +100,16 @@ export async function accept(
 }
 
 /**
- * Catches the mistake `weave host accept HOST`, which admins make because the other `weave host` commands take a host.
+ * Catches the mistake `weave network accept HOST`, with which an admin tries to accept networks for another host.
  * @throws API_REQUEST_INVALID
  */
 async function assertNoHostIsNamed(client: WeaveClient, named: readonly string[]): Promise<void> {
   const [{ router }, { members }] = await Promise.all([client.call("GET /v1/status"), client.call("GET /v1/members")]);
   const host = members.find(({ name, limit }) => limit !== null && named.includes(name));
-  // If this host's own root has limited its networks, `weave host accept` is meant to run here. The argument may then
+  // If this host's own root has limited its networks, `weave network accept` is meant to run here. The argument may then
   // be a network that has the same name as a host.
   if (host === undefined || members.some(({ id, limit }) => id === router.id && limit !== null)) return;
-  const command = unacceptedGrant(host)?.command ?? "weave host accept NETWORK";
+  const command = unacceptedGrant(host)?.command ?? "weave network accept NETWORK";
   throw invalidField(
     "networks",
     `${host.name} is a host, and only its own root can accept networks. Run there: ${command}`,

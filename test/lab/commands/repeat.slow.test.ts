@@ -14,7 +14,7 @@ type Row = readonly [host: string, line: string, wrong?: readonly [line: string,
 const rows: readonly Row[] = [
   ["h1", "launch", ["launch --mtu 1300", 3]],
   ["h2", "join $(cat token) --name h2", ["join $(cat token) --name other", 3]],
-  ["h2", "host accept --all", ["host accept", 2]],
+  ["h2", "network accept --all", ["network accept", 2]],
   ["h1", "host unconfine h2"],
   ["h2", "set relay=off", ["set relais=off", 2]],
   ["h2", "set --default relay"],
@@ -141,7 +141,7 @@ describe("two hosts", () => {
       const named = /printer=(\S+)/.exec(line)?.[1];
       if (named) expect.soft(await lab.ok("h1", "weave", "dns", "lookup", "printer")).toBe(`${named}\n`);
       if (line !== "launch") continue;
-      // With a token for all networks, `host accept` would have nothing to change.
+      // With a token for all networks, `network accept` would have nothing to change.
       const { token } = await lab.client("h1").call("POST /v1/members/invitations", { networks: ["weave"] });
       writeFileSync(join(folder, "token"), token);
       await lab.ok("h1", "weave", "invite", "--cluster=shop");

@@ -63,15 +63,15 @@ test("the friend stays in its network when the admin ends the confinement, and b
   const { members } = await lab.client(admin).call("GET /v1/members");
   expect(members.flatMap(({ limit }) => limit ?? [])).toHaveLength(1);
 
-  const awaited = /h2 joined for fewer networks, and uses shared\. .*: weave host accept --all/;
+  const awaited = /h2 joined for fewer networks, and uses shared\. .*: weave network accept --all/;
   expect(await weave(admin, "host", "unconfine", friend)).toMatch(awaited);
   expect(await weave(admin, "host", "ls")).toMatch(awaited);
-  expect((await tries(admin, "host", "accept", friend)).stderr).toContain("Run there: weave host accept --all");
+  expect((await tries(admin, "network", "accept", friend)).stderr).toContain("Run there: weave network accept --all");
   await site.becomes(member, machine, gateway);
   for (const isRestarted of [false, true]) {
     if (isRestarted) await restart(friend);
     await lab.settled(admin, friend);
-    expect(await weave(friend, "status")).toMatch(/^Networks: shared\. .*: weave host accept --all$/m);
+    expect(await weave(friend, "status")).toMatch(/^Networks: shared\. .*: weave network accept --all$/m);
     expect((await own.pod.run("ping", "-c1", "-w20", theirs.address)).status).toBe(0);
     expect(await hasMeshAddress(friend)).toBe(false);
     const probes = [pings(friend, web), site.seenAs(friend, machine), site.seenAs(friend, publicAddress)];
@@ -82,16 +82,16 @@ test("the friend stays in its network when the admin ends the confinement, and b
 
 test("the friend's root accepts one more network, and each route needs its agreement too", async () => {
   const granted = await weave(admin, "host", "confine", friend, "shared", "backups", "weave");
-  expect(granted).toContain("weave host accept backups weave");
+  expect(granted).toContain("weave network accept backups weave");
   await lab.settled(admin, friend);
-  expect(await weave(friend, "status")).toContain("weave host accept backups weave");
-  expect(await weave(friend, "host", "accept", "weave")).toContain("this host may use weave, shared");
+  expect(await weave(friend, "status")).toContain("weave network accept backups weave");
+  expect(await weave(friend, "network", "accept", "weave")).toContain("this host may use weave, shared");
   await reaches(friend, web);
   expect(await tries(friend, "attach", "--network=backups", (await newPod()).path)).toMatchObject(
     failure(5, "confined"),
   );
   await lab.settled(admin, friend);
-  expect(await weave(admin, "host", "ls")).toMatch(/uses weave, shared\. .*: weave host accept backups$/m);
+  expect(await weave(admin, "host", "ls")).toMatch(/uses weave, shared\. .*: weave network accept backups$/m);
 
   const { stderr } = await tries(admin, "route", "approve", "--use", `${machine}/32`, friend);
   expect(stderr).toContain(`weave route accept ${siteNetwork}`);
@@ -143,7 +143,7 @@ test("a host that an admin has merely confined is told that it has no limit", as
   const unlimited = "shared. This host has no limit of its own";
   await lab.settled(admin, member);
   expect(await weave(member, "status")).toContain(`Networks: ${unlimited}`);
-  for (const words of [["launch"], ["host", "accept", "shared"]])
+  for (const words of [["launch"], ["network", "accept", "shared"]])
     expect(await weave(member, ...words)).toContain(unlimited);
   expect(await weave(member, "host", "ls")).toMatch(/^h3 .* no limit +shared /m);
 });
