@@ -43,20 +43,23 @@ export function addCommands(program: Command): void {
     examples: [["cluster join shop", ""]],
   }).action(lazily(async () => (await import("../membership/cluster.ts")).join));
 
+  command(cluster, {
+    usage: "approve <host> <cluster>",
+    summary: "Let a host be a node of the cluster that it asked for",
+    details:
+      "Run it on an admin, after weave cluster join on that host. weave host ls shows the requests. The host can then speak for the cluster's pods, and the cluster's admins for the host's containers.",
+    examples: [["cluster approve office shop", ""]],
+  }).action(lazily(async () => (await import("../membership/cluster.ts")).approve));
+
   withWaitOptions(
     command(cluster, {
-      usage: "approve <host> [cluster]",
-      summary: "Let a host be a node of the cluster that it asked for",
+      usage: "revoke <host> [cluster]",
+      summary: "Revoke a host's approval as a node of a cluster",
       details:
-        "Run it on an admin, after weave cluster join on that host. The host can then speak for the cluster's pods, and the cluster's admins for the host's containers.",
-      examples: [
-        ["cluster approve office shop", ""],
-        ["cluster approve --undo office", "end the role; the host's pods lose their network"],
-      ],
+        "Run it on an admin. The host's pods lose their network, but the host stays in the mesh. If you name CLUSTER, the command fails when the host has joined a different cluster.",
+      examples: [["cluster revoke office", ""]],
     }),
-  )
-    .option("--undo", "withdraw the approval")
-    .action(lazily(async () => (await import("../membership/cluster.ts")).approve));
+  ).action(lazily(async () => (await import("../membership/cluster.ts")).revoke));
 
   command(cluster, {
     usage: "leave",

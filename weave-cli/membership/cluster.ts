@@ -1,4 +1,4 @@
-/** `weave cluster join`, `approve` and `leave`. */
+/** `weave cluster join`, `approve`, `revoke` and `leave`. */
 
 import { WeaveClient } from "../../api/client.ts";
 import { invalidField } from "../../api/error.ts";
@@ -27,28 +27,8 @@ export async function requestNodeRole(client: WeaveClient, cluster: string) {
   return { changed, cluster, approveCommand: isApproved ? null : `weave cluster approve ${router.name} ${cluster}` };
 }
 
-export async function approve(
-  host: string,
-  cluster: string | undefined,
-  options: WaitOptions & { readonly undo?: boolean },
-): Promise<void> {
-  const { json = false, undo = false } = options;
+export async function approve(host: string, cluster: string, { json = false }: OutputOptions): Promise<void> {
   const client = new WeaveClient();
-  if (undo) {
-    const role = (await memberOf(client, host))?.nodeRole;
-    if (cluster !== undefined && role && role.cluster !== cluster)
-      throw invalidField("cluster", `${host} has joined the cluster ${role.cluster}, not ${cluster}`);
-    const { changed } = await client.call("DELETE /v1/cluster/approvals/{host}", { host });
-    await printEnforced(client, options, { kinds: ["members"] }, { changed, host }, () =>
-      changed ? `${host} is no longer a node. Remove its Node with kubectl delete node` : `${host} had no approval`,
-    );
-    return;
-  }
-  if (cluster === undefined)
-    throw invalidField(
-      "cluster",
-      `name the cluster: weave cluster approve ${host} CLUSTER. weave host ls shows the requests`,
-    );
   const { changed } = await client.call("PUT /v1/cluster/approvals/{host}", { host, cluster });
   await warnIfAdminNode(client, host);
   print({ json }, { changed, host, cluster }, () => `${host} is a node of ${cluster}\n${returnAdvice}`);
@@ -56,6 +36,17 @@ export async function approve(
 
 const returnAdvice =
   "If it was a node before, its old pods have no network. Delete them: kubectl delete pods -A --field-selector spec.nodeName=NODE,spec.hostNetwork=false";
+
+export async function revoke(host: string, cluster: string | undefined, options: WaitOptions): Promise<void> {
+  const client = new WeaveClient();
+  const role = (await memberOf(client, host))?.nodeRole;
+  if (cluster !== undefined && role && role.cluster !== cluster)
+    throw invalidField("cluster", `${host} has joined the cluster ${role.cluster}, not ${cluster}`);
+  const { changed } = await client.call("DELETE /v1/cluster/approvals/{host}", { host });
+  await printEnforced(client, options, { kinds: ["members"] }, { changed, host }, () =>
+    changed ? `${host} is no longer a node. Remove its Node with kubectl delete node` : `${host} had no approval`,
+  );
+}
 
 export async function leave({ json = false }: OutputOptions): Promise<void> {
   const answer = await new WeaveClient().call("DELETE /v1/cluster/role");

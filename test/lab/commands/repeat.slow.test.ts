@@ -22,7 +22,7 @@ const rows: readonly Row[] = [
   ["h2", "forget 10.99.0.1", ["forget h9", 4]],
   ["h2", "cluster join shop"],
   ["h1", "cluster approve h2 shop", ["cluster approve h2", 2]],
-  ["h1", "cluster approve --undo h2", ["cluster approve --undo h9", 4]],
+  ["h1", "cluster revoke h2", ["cluster revoke h9", 4]],
   ["h2", "cluster leave"],
   ["h2", "expose"],
   ["h2", "expose --name gateway --from eth9"],

@@ -147,8 +147,8 @@ test("a deleted Node ends only the role: pods lose their network, and the old ap
 test("an admin ends the role by withdrawing its approval, or suspends it by a confinement", async () => {
   await takeRole();
   const pod = await addPod("second");
-  expect(await says("h1", "weave cluster approve --undo h2 bank")).toContain("has joined the cluster shop, not bank");
-  await sh("h1", "weave cluster approve --undo h2");
+  expect(await says("h1", "weave cluster revoke h2 bank")).toContain("has joined the cluster shop, not bank");
+  await sh("h1", "weave cluster revoke h2");
   await soon(condition).toMatchObject({ status: "True", reason: "WeaveNoNodeRole" });
   await lab.settled("h1", "h2");
   expect(await lab.pings("h2", pod.address)).toBe(false);
