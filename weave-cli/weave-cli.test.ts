@@ -81,3 +81,15 @@ test("a label takes one word, so that the container may follow", () => {
   const { status, stderr } = spawnSync(weave, words, { encoding: "utf8", env: { WEAVE_RUN_DIR: "/nowhere" } });
   expect({ status, stderr }).toEqual({ status: 7, stderr: expect.stringContaining("API_UNREACHABLE") });
 });
+
+test.for([
+  ["route approve 192.168.5.0/24 office", "weave route approve office 192.168.5.0/24"],
+  ["route revoke --use default vps", "weave route revoke --use vps default"],
+] as const)("weave %s shows the right order of its arguments", ([line, remedy]) => {
+  const weave = fileURLToPath(new URL("../weave", import.meta.url));
+  const { status, stderr } = spawnSync(weave, line.split(" "), {
+    encoding: "utf8",
+    env: { WEAVE_RUN_DIR: "/nowhere" },
+  });
+  expect({ status, stderr }).toEqual({ status: 2, stderr: expect.stringContaining(remedy) });
+});

@@ -104,7 +104,7 @@ export function refusalOf(
   if ((outside === undefined && !isWildcard(name)) || publisher.isAdmin || publisher.hasApproval(name))
     return undefined;
   const reason = isWildcard(name) ? "it is a wildcard" : `${outside} is outside the mesh`;
-  const text = `the name ${name} needs an admin's approval, because ${reason}. First run this on an admin: weave dns approve '${name}' ${host}`;
+  const text = `the name ${name} needs an admin's approval, because ${reason}. First run this on an admin: weave dns approve ${host} '${name}'`;
   return apiError("NAME_REFUSED", text, { name });
 }
 
@@ -116,7 +116,7 @@ export function lossOf(loser: NameRecord, winner: NameRecord, host: string): str
   const { level, addresses } = winner;
   const loss = `the name ${loser.name} does not lead to ${loser.addresses.join(" and ")}`;
   if (winner.owner === reservedOwner)
-    return `${loss}, because an admin has reserved it for ${host}. Choose another name, or run this on an admin: weave dns revoke ${loser.name} ${host}`;
+    return `${loss}, because an admin has reserved it for ${host}. Choose another name, or run this on an admin: weave dns revoke ${host} ${loser.name}`;
   const container = addresses.length === 0 ? "a stopped container" : "a container";
   let owner = `${container} on ${host}`;
   if (level === "host") owner = `the host ${host}`;

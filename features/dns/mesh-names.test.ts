@@ -155,7 +155,7 @@ test("a former admin keeps the names that it approved for itself, and warns abou
   expect(home.dns.warnings()).toEqual([]);
   setAdmin(a, false);
   expect([office.find("nas"), office.find(`x.apps.${domain}`)]).toEqual([["192.0.2.1"], []]);
-  expect(home.dns.warnings()).toEqual([expect.stringContaining(`weave dns approve '*.apps.${domain}'`)]);
+  expect(home.dns.warnings()).toEqual([expect.stringMatching(`weave dns approve \\S* '\\*\\.apps\\.${domain}'`)]);
 });
 
 test("a stopped container keeps its name from later networks and levels, also over a reboot, until it is removed", async () => {
@@ -231,7 +231,7 @@ test("a name outside the domain counts on a separate network, and on the default
     home.dns.server.index.seenFrom([network]).outside("xmpp.meet.jitsi", domain).length;
   expect([found(0), found(7)]).toEqual([0, 1]);
   const wildcard = expect.stringContaining("it is a wildcard");
-  expect(office.dns.warnings()).toEqual([expect.stringContaining("weave dns approve xmpp.meet.jitsi"), wildcard]);
+  expect(office.dns.warnings()).toEqual([expect.stringMatching(/weave dns approve \S* xmpp\.meet\.jitsi$/), wildcard]);
   await home.dns.approve(b, "xmpp.meet.jitsi");
   expect([found(0), office.dns.warnings()]).toEqual([1, [wildcard]]);
 });

@@ -271,7 +271,7 @@ export class MeshNames {
     const ignored = entries.flatMap((entry) => entry.names.flatMap(({ name }) => (counts(entry, name) ? [] : name)));
     const unapproved = [...new Set(ignored)].map(
       (name) =>
-        `other hosts do not find ${name}, because it is outside ${domain}. ${this.#isConfined(self) ? "Run" : "Use a separate network, or run"} this on an admin: weave dns approve ${name} ${this.#hostView(self).id}`,
+        `other hosts do not find ${name}, because it is outside ${domain}. ${this.#isConfined(self) ? "Run" : "Use a separate network, or run"} this on an admin: weave dns approve ${this.#hostView(self).id} ${name}`,
     );
     const unserved = Object.entries(this.#listening.failures).map(
       ([address, reason]) =>

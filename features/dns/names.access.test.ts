@@ -154,7 +154,7 @@ test.each([wildcard, "example.com"])("the approval of %s reserves nothing", (app
 test("a host learns how to release a name that is reserved for another", async () => {
   const { dns, table } = server({ ...reserved, name: `db.${domain}`, approvedFor: b });
   table.put(rowOf("web", "10.32.0.1"));
-  await expect.poll(() => dns.warnings().join()).toContain(`weave dns revoke ${published.name}`);
+  await expect.poll(() => dns.warnings().join()).toMatch(new RegExp(`weave dns revoke \\S* ${published.name}`));
 });
 
 test("a reservation ends with its approval, and with its host's membership", async () => {

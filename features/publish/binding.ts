@@ -71,7 +71,7 @@ export function rivalsWarning(deps: BindingDeps, publication: Publication): stri
   return [
     `stays with ${own}, but the name ${name} is claimed by ${others.join(", ")}.`,
     `To move the port, run ${addCommand(publication)} --host ${others[0]}.`,
-    `To reserve the name, run this on an admin: weave dns approve ${name} ${own}`,
+    `To reserve the name, run this on an admin: weave dns approve ${own} ${name}`,
   ].join(" ");
 }
 

@@ -381,7 +381,7 @@ export class Publisher {
     if (!entry) return `waits for a container with the name ${name} on the network ${network}`;
     if (entry.host !== self && !present().has(entry.host)) return `leads to ${entry.hostName}, which is unreachable`;
     if (entry.host !== self && !publication.masquerade && this.#isClosed(entry))
-      return waitsFor(`weave route approve --use default ${entry.hostName}`);
+      return waitsFor(`weave route approve --use ${entry.hostName} default`);
     const isRouted = table.all().some((row) => row.routes && addressesOn(row).includes(target));
     if (isRouted && !this.#hostsOfDefault(routeApprovals).includes(self))
       return "leads to a container of this host whose label weave.route sends its replies to a gateway. Remove that label";

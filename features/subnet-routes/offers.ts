@@ -93,7 +93,7 @@ export const isAccepted = ({ needsApproval, refusal }: JudgedOffer): boolean => 
  * the id of a host that announces the offer.
  */
 export function problemOf(offer: JudgedOffer, node: string): string | undefined {
-  const approval = `an admin must approve the range: weave route approve ${formatCidr(offer.network)} ${node}`;
+  const approval = `an admin must approve the range: weave route approve ${node} ${formatCidr(offer.network)}`;
   return offer.refusal ?? (offer.needsApproval ? approval : offer.domainRefusal);
 }
 

@@ -126,8 +126,8 @@ function useDenial(snapshot: Snapshot, confined: Host, dropping: Host, address: 
     dropping,
     `${confined.name} is confined, and may not use the route to ${route}`,
     route === "default"
-      ? `To allow public addresses, run on an admin: weave route approve --use default ${host}`
-      : `To allow this address, run on an admin: weave route approve --use ${address}/32 ${host}`,
+      ? `To allow public addresses, run on an admin: weave route approve --use ${host} default`
+      : `To allow this address, run on an admin: weave route approve --use ${host} ${address}/32`,
   );
 }
 
@@ -142,7 +142,7 @@ function whyUnusable(snapshot: Snapshot, host: Host, route: HostRoute, address: 
       "no_gateway",
       host,
       `the route to ${network} is not approved`,
-      `On an admin, run weave route approve ${network} ${argumentFor(mesh, hostOf(mesh, route.host))}`,
+      `On an admin, run weave route approve ${argumentFor(mesh, hostOf(mesh, route.host))} ${network}`,
     );
   return isClosed(snapshot, host, address) ? useDenial(snapshot, host, host, address) : undefined;
 }

@@ -53,23 +53,23 @@ export function addCommands(program: Command): void {
     .action(lazily(async () => (await import("../networks/dns.ts")).remove));
 
   command(dns, {
-    usage: "approve <name> <host>",
+    usage: "approve <host> <name>",
     summary: "Reserve a name for a host, and let the host add it",
     details:
       "Run it on an admin. The host can then add NAME, also a wildcard, with addresses of its own, and with any address outside the mesh. If the host may use the network weave, NAME no longer leads to other hosts' containers there. weave dns ls lists the approvals.",
     examples: [
-      ["dns approve '*.apps' server", ""],
-      ["dns approve xmpp.meet.jitsi server", "a container's alias outside the mesh's domain"],
-      ["dns approve printer office", "then, on office: weave dns add 192.0.2.7 --name printer"],
+      ["dns approve server '*.apps'", ""],
+      ["dns approve server xmpp.meet.jitsi", "a container's alias outside the mesh's domain"],
+      ["dns approve office printer", "then, on office: weave dns add 192.0.2.7 --name printer"],
     ],
   }).action(lazily(async () => (await import("../networks/dns.ts")).approve));
 
   withWaitOptions(
     command(dns, {
-      usage: "revoke <name> <host>",
+      usage: "revoke <host> <name>",
       summary: "Withdraw the approval of a name",
       details: "Run it on an admin. All hosts then ignore the wildcard, or the name's addresses outside the mesh.",
-      examples: [["dns revoke printer office", ""]],
+      examples: [["dns revoke office printer", ""]],
     }),
   ).action(lazily(async () => (await import("../networks/dns.ts")).revoke));
 

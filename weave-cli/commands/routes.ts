@@ -55,14 +55,14 @@ export function addCommands(program: Command): void {
     .action(lazily(async () => (await import("../networks/route.ts")).list));
 
   command(route, {
-    usage: "approve <network> <host>",
+    usage: "approve <host> <network>",
     summary: "Allow a host to be a gateway, or to use a route",
     details:
       "Run it on an admin. The host can read and change all traffic to the network that is not encrypted. If the network is a subnet of the mesh's range, the host can send as every container in it.\n\nThe names are part of the approval, and end with it. --name replaces all its names, and --name none removes them. Without --name they stay.\n\nA confined host uses a route only after an approval with --use, which may name a part of the route's network.",
     examples: [
-      ["route approve 192.168.5.0/24 office", "office may be the gateway"],
-      ["route approve 192.168.5.0/24 office --name printer=192.168.5.50", ""],
-      ["route approve --use 192.168.5.50/32 vps", "the confined host vps may reach this machine"],
+      ["route approve office 192.168.5.0/24", "office may be the gateway"],
+      ["route approve office 192.168.5.0/24 --name printer=192.168.5.50", ""],
+      ["route approve --use vps 192.168.5.50/32", "the confined host vps may reach this machine"],
     ],
   })
     .option("--use", "let a confined host use the route, and not be its gateway")
@@ -84,12 +84,12 @@ export function addCommands(program: Command): void {
 
   withWaitOptions(
     command(route, {
-      usage: "revoke <network> <host>",
+      usage: "revoke <host> <network>",
       summary: "Withdraw the approval of a route",
       details: "Run it on an admin. It also removes the route of a host that is gone.",
       examples: [
-        ["route revoke 192.168.5.0/24 office", ""],
-        ["route revoke --use 192.168.5.50/32 vps", ""],
+        ["route revoke office 192.168.5.0/24", ""],
+        ["route revoke --use vps 192.168.5.50/32", ""],
       ],
     }),
   )

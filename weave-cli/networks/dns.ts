@@ -3,7 +3,9 @@
 import { Resolver } from "node:dns/promises";
 import { WeaveClient } from "../../api/client.ts";
 import { apiError, invalidField } from "../../api/error.ts";
+import { findHost } from "../../api/host-lookup.ts";
 import type { NameRequest, NamesView } from "../../api/names.ts";
+import type { WeaveError } from "../../base/error.ts";
 import { ipOf, isIp } from "../../base/ip.ts";
 import { isRuntimeId } from "../../host/containers/attachment.ts";
 import { printEnforced, type WaitOptions } from "../enforcement.ts";
@@ -38,15 +40,27 @@ export async function remove(words: readonly string[], { json = false, name }: N
   );
 }
 
-export async function approve(name: string, host: string, options: NameOptions): Promise<void> {
-  const answer = await new WeaveClient().call("PUT /v1/names/approvals", { name, host });
+export async function approve(host: string, name: string, options: NameOptions): Promise<void> {
+  const answer = await new WeaveClient()
+    .call("PUT /v1/names/approvals", { name, host })
+    .catch((error: WeaveError) => explainOrder(error, "approve", host, name));
   print(options, answer, () => `${host} may add the name ${name}`);
 }
 
-export async function revoke(name: string, host: string, options: WaitOptions): Promise<void> {
+export async function revoke(host: string, name: string, options: WaitOptions): Promise<void> {
   const client = new WeaveClient();
-  const answer = await client.call("DELETE /v1/names/approvals", { name, host });
+  const answer = await client
+    .call("DELETE /v1/names/approvals", { name, host })
+    .catch((error: WeaveError) => explainOrder(error, "revoke", host, name));
   await printEnforced(client, options, { kinds: ["names"] }, answer, () => "");
+}
+
+/** Rethrows `error`, or shows the right order if `host` is unknown and `name` is a host. */
+async function explainOrder(error: WeaveError, verb: "approve" | "revoke", host: string, name: string): Promise<never> {
+  if (error.code !== "PEER_UNKNOWN") throw error;
+  const { members } = await new WeaveClient().call("GET /v1/members");
+  if (!members.some((member) => findHost(name, [member]))) throw error;
+  throw invalidField("host", `the host comes first. Run: weave dns ${verb} ${name} '${host}'`);
 }
 
 /**

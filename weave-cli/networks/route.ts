@@ -21,7 +21,7 @@ export async function add(network: string, { json = false, twoWay = false }: Out
   if (route.state !== "unapproved" || json) return;
   note("weave: other hosts use the route after an admin has approved it. Run this on an admin:");
   const { members } = await new WeaveClient().call("GET /v1/members");
-  note(`  weave route approve ${route.network} ${hostArgument(route.host, members)}`);
+  note(`  weave route approve ${hostArgument(route.host, members)} ${route.network}`);
   if (route.network !== "default") note("To name a machine of that network too, add --name NAME=ADDRESS");
 }
 
@@ -34,10 +34,11 @@ export async function remove(network: string, { json = false }: OutputOptions): 
 type ApprovalOptions = OutputOptions & { readonly use?: boolean };
 
 export async function approve(
-  network: string,
   host: string,
+  network: string,
   { json = false, use = false, name: texts = [] }: ApprovalOptions & { readonly name?: readonly string[] },
 ): Promise<void> {
+  assertHostFirst("approve", host, network, use);
   const client = new WeaveClient();
   const names = texts.filter((text) => text !== "none").map((text) => machineIn(network, text));
   const answer = await client.call("PUT /v1/routes/approvals", {
@@ -56,6 +57,13 @@ export async function approve(
   if (json) return;
   for (const warning of answer.warnings) note(`weave: warning: ${warning}`);
   await noteAcceptance(client, network, use ? host : undefined);
+}
+
+/** Catches swapped arguments. @throws API_REQUEST_INVALID */
+function assertHostFirst(verb: "approve" | "revoke", host: string, network: string, use: boolean): void {
+  const isDestination = (word: string) => word === "default" || word.includes("/") || isIp(word);
+  if (!isDestination(host) || isDestination(network)) return;
+  throw invalidField("host", `the host comes first. Run: weave route ${verb} ${use ? "--use " : ""}${network} ${host}`);
 }
 
 /**
@@ -108,10 +116,11 @@ function machineIn(network: string, text: string): { readonly name: string; read
 }
 
 export async function revoke(
-  network: string,
   host: string,
+  network: string,
   { use = false, ...options }: ApprovalOptions & WaitOptions,
 ): Promise<void> {
+  assertHostFirst("revoke", host, network, use);
   const client = new WeaveClient();
   const answer = await client.call("DELETE /v1/routes/approvals", { network, host, use });
   await printEnforced(client, options, { kinds: ["routes"] }, answer, () => "");

@@ -28,8 +28,8 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
     const { token } = JSON.parse(await onController("invite", "--json")) as { readonly token: string };
     await lab.ok(outside, "weave", "join", token, "--name=visitor");
     await lab.ok(outside, "weave", "route", "add", "192.0.2.0/24");
-    await onController("route", "approve", "192.0.2.0/24", "visitor");
-    await onController("dns", "approve", "*.shop", "visitor");
+    await onController("route", "approve", "visitor", "192.0.2.0/24");
+    await onController("dns", "approve", "visitor", "*.shop");
     await onController("network", "create", "robots");
     await onController("host", "confine", "visitor", "weave", "robots");
     await onController("host", "unconfine", "visitor");

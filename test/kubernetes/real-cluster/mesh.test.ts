@@ -236,7 +236,7 @@ test(
       expect(await sh(office, "weave route ls")).toMatch(/192\.168\.1\.48\/28 +h1 +unapproved/),
     );
     expect(await reachedBy()).toEqual([true, false, false]);
-    await sh(office, `weave route approve ${network} ${home}`);
+    await sh(office, `weave route approve ${home} ${network}`);
     await eventually(async () => expect(await reachedBy()).toEqual([true, true, true]));
     await inside("cloud", "ip", "route", "del", device);
     expect(await reachedBy()).toEqual([true, true, false]);

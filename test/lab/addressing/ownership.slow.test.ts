@@ -136,9 +136,9 @@ test("a container routes between subnets of the range after an admin has allowed
       .includes(`sends from ${client.address}`);
   };
   await until(isReported, { what: "h3 to report the packets that it drops" });
-  await sh("h1", `weave route approve ${left} h2`);
+  await sh("h1", `weave route approve h2 ${left}`);
   await reaches(client, server.address);
-  await sh("h1", `weave route revoke ${left} h2`);
+  await sh("h1", `weave route revoke h2 ${left}`);
   await lab.settled();
   expect(await lab.pings(client, server.address)).toBe(false);
 });

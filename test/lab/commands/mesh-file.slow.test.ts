@@ -51,7 +51,7 @@ test("an export of what commands have set up differs on no host", async () => {
       "network create shared",
       `host confine ${vps} weave`,
       `publish approve ${vps} h1c1 80`,
-      `route approve ${siteNetwork} ${office} --name printer=${machine}`,
+      `route approve ${office} ${siteNetwork} --name printer=${machine}`,
       `policy apply ${pathOf("db.json")}`,
     ],
     [vps]: ["publish add h1c1 8080:80", "expose --from site"],

@@ -80,7 +80,7 @@ test("an admin renames a host, and a later --name is reported", async () => {
 test("a dead host is listed until it is removed, also after a restart, and its name never means its replacement", async () => {
   const { id } = (await lab.client("h3").call("GET /v1/status")).router;
   await lab.ok("h3", "weave", "route", "add", "192.168.77.0/24");
-  await lab.ok("h1", "weave", "route", "approve", "192.168.77.0/24", "h3");
+  await lab.ok("h1", "weave", "route", "approve", "h3", "192.168.77.0/24");
   await lab.lab("kill", "h3", "--host");
   await lab.ok("h2", "weave", "reset", "--force");
   const { token } = await lab.json<{ token: string }>("h1", "invite");

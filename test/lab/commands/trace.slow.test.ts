@@ -67,7 +67,7 @@ test("follows a route, and names a missing one, a policy and a firewall", async 
   await Promise.all([
     sh(
       "h1",
-      `weave route approve ${siteNetwork} h2; weave attach --route ${siteNetwork} --name=h1c1 ${lab.pathOf("h1c1")}`,
+      `weave route approve h2 ${siteNetwork}; weave attach --route ${siteNetwork} --name=h1c1 ${lab.pathOf("h1c1")}`,
     ),
     sh("h2", `weave attach --label=app=web --name=web ${lab.pathOf("h2c2")}; weave expose`),
     sh("h1", firewall("output", 82)),

@@ -209,7 +209,7 @@ describe("three homes and a server", () => {
   test("a new route is approved and used", async () => {
     await site.connect(right);
     await weave(right, "route", "add", siteNetwork);
-    await weave(left, "route", "approve", siteNetwork, right);
+    await weave(left, "route", "approve", right, siteNetwork);
     await site.becomes(hub, machine, siteAddressOf(right));
   });
 

@@ -185,7 +185,7 @@ test("a container's egress policy applies, and a separate network and a confined
   expect(await Promise.all([seenAt(apart, services.h2), seenAt("h5", services.h2)])).toEqual(["", ""]);
   expect(await dig(name, apart)).not.toContain(services.h3);
   await sh("h5", `ip route del ${range}`);
-  await sh("h1", `weave route approve --use ${range} h5`);
+  await sh("h1", `weave route approve --use h5 ${range}`);
   // The host joined for one network, so it also needs its own root's agreement.
   await lab.settled();
   expect(await sh("h5", "weave route ls")).toContain(`weave route accept ${range}`);
@@ -208,7 +208,7 @@ test("an unusual range needs an approval, and a domain stays with its first clus
   const note = async () => (await routes()).find(({ network }) => network === "192.168.1.0/24")?.services?.refusal;
   await offer("h4", ["192.168.1.0/24"]);
   await lab.settled();
-  expect(await note()).toContain("weave route approve 192.168.1.0/24");
+  expect(await note()).toMatch(/weave route approve \S+ 192\.168\.1\.0\/24/);
   expect(await routeOfContainer()).toBe("");
   await sh("h1", `${(await note())?.replace(/.*: weave/, "weave")}`);
   await lab.settled();

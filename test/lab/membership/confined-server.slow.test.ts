@@ -51,7 +51,7 @@ test("a policy that names a host refuses the same labels on another one", async 
   await site.connect(office);
   await weave(vps, "network", "create", "shop_back");
   await weave(office, "route", "add", siteNetwork);
-  await weave(vps, "route", "approve", siteNetwork, office);
+  await weave(vps, "route", "approve", office, siteNetwork);
   await writeFile(`${stateOfVps()}.json`, JSON.stringify(policy));
   await weave(vps, "policy", "apply", `${stateOfVps()}.json`);
   const asSite = ["--namespace=shop", "--label=app=site"];
@@ -101,11 +101,11 @@ test("the admin moves home and confines the server, which keeps `weave` and lose
 });
 
 test("an approval opens just its part of a route, and the admin can widen the networks again", async () => {
-  expect((await lab.exec(vps, "weave", "trace", machine)).stdout).toContain(`route approve --use ${machine}/32 ${vps}`);
-  await weave(home, "route", "approve", "--use", `${machine}/32`, vps);
+  expect((await lab.exec(vps, "weave", "trace", machine)).stdout).toContain(`route approve --use ${vps} ${machine}/32`);
+  await weave(home, "route", "approve", "--use", vps, `${machine}/32`);
   await site.becomes(vps, machine, siteAddressOf(office));
   expect((await lab.exec(vps, "ping", "-c1", "-W0.5", siteAddressOf(office))).status).toBe(1);
-  await weave(home, "route", "revoke", "--use", `${machine}/32`, vps);
+  await weave(home, "route", "revoke", "--use", vps, `${machine}/32`);
   await lab.settled();
   expect(await site.seenAs(vps, machine)).toBeUndefined();
 
@@ -138,7 +138,7 @@ test("with its disk from the time as admin, the server changes nothing and reach
   // Its own router takes each of these for a command of the admin, and no other host does.
   await storedButNotEnforced(vps, "policy", "rm", "shop/db");
   await storedButNotEnforced(vps, "host", "confine", home, "weave");
-  await weave(vps, "route", "approve", "--use", siteNetwork, vps);
+  await weave(vps, "route", "approve", "--use", vps, siteNetwork);
   const twin = await attach(vps, "shop_back", "db");
   expect(await Promise.all([twin.pings(cache.address), site.seenAs(vps, machine)])).toEqual([false, undefined]);
 
@@ -172,7 +172,7 @@ test("with its disk from the time as admin, the server changes nothing and reach
 
 test("approvals end with their host, and return with it", async () => {
   const listed = async () => (await weave(home, "publish", "ls")) + (await weave(home, "route", "ls"));
-  await weave(home, "route", "approve", "--use", "default", office);
+  await weave(home, "route", "approve", "--use", office, "default");
   expect(await listed()).toMatch(/h3 may publish.*h3 may use/s);
   // The server still has the previous recovery key.
   await storedButNotEnforced(home, "host", "rm", office);

@@ -14,7 +14,7 @@ test("status warns of a name that a confined host shares, until an admin has app
   expect(await run("status")).not.toContain(warning);
   expect(await run("host confine h2 weave")).not.toContain("weakened");
   expect(await run("status")).toContain(warning);
-  await run("dns approve db h1");
+  await run("dns approve h1 db");
   expect(await run("status")).not.toContain(warning);
 });
 

@@ -45,7 +45,7 @@ test("the confined server can continue with the guides on WireGuard and on an ap
   await sh(vps, "ip link add wg0 up type bridge && weave expose --from wg0");
   await sh(office, "ip link add lan0 up type bridge && ip address add 192.168.5.50/24 dev lan0");
   await follow("7.");
-  await sh(home, "weave route approve --use 192.168.5.50/32 vps");
+  await sh(home, "weave route approve --use vps 192.168.5.50/32");
   await sh(vps, "weave route accept 192.168.5.0/24");
   await soon(vps, "weave route ls").toMatch(/^192\S+ +office +active/m);
   const file = fileURLToPath(new URL("../../../docs/guides/application/mesh.yaml", import.meta.url));

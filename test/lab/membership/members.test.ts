@@ -55,7 +55,7 @@ test("a member adds a wildcard or an outside address only with an admin's approv
   expect(await add(lab.address("h2c1"), "--name", "*.apps")).toMatchObject(refusal("it is a wildcard"));
   expect(await add(lab.address("h1c1"), "--name", "web")).toMatchObject(refusal("does not own the address"));
   const { stderr } = await add("192.0.2.7", "--name", "printer");
-  const remedy = /weave dns approve '\S+' [\w:]+/.exec(stderr)?.[0] as string;
+  const remedy = /weave dns approve [\w:]+ '\S+'/.exec(stderr)?.[0] as string;
   expect(await lab.exec("h2", "sh", "-c", remedy)).toMatchObject(refusal("not an admin"));
   await lab.ok("h1", "sh", "-c", remedy);
   await lab.settled();
@@ -63,7 +63,8 @@ test("a member adds a wildcard or an outside address only with an admin's approv
   await lab.settled();
   expect(await found()).toBe("192.0.2.7\n");
   expect(await lab.ok("h3", "weave", "status", "dns")).toMatch(/^APPROVED NAME +HOST\nprinter +h2$/m);
-  await weave("h1", "dns", "revoke", "printer", "h2");
+  expect(await tries("h1", "dns", "revoke", "printer", "h2")).toMatchObject(failure(2, "dns revoke h2 'printer'"));
+  await weave("h1", "dns", "revoke", "h2", "printer");
   await lab.settled();
   expect(await found()).toBe("");
 });
@@ -132,7 +133,7 @@ test("a confined host has containers and names in its network, and refuses all o
   ])
     expect(await refusalOn("h4", ...words)).toMatch(/confined to robots.*weave host confine/);
   // An address outside the mesh is on the default network, so an approval does not help.
-  await weave("h1", "dns", "approve", "db", (await lab.client("h4").call("GET /v1/status")).router.id);
+  await weave("h1", "dns", "approve", (await lab.client("h4").call("GET /v1/status")).router.id, "db");
   await lab.settled();
   expect((await lab.client("h4").call("GET /v1/names")).approvals).not.toEqual([]);
   for (const words of [

@@ -93,7 +93,7 @@ test("the friend's root accepts one more network, and each route needs its agree
   await lab.settled(admin, friend);
   expect(await weave(admin, "host", "ls")).toMatch(/uses weave, shared\. .*: weave network accept backups$/m);
 
-  const { stderr } = await tries(admin, "route", "approve", "--use", `${machine}/32`, friend);
+  const { stderr } = await tries(admin, "route", "approve", "--use", friend, `${machine}/32`);
   expect(stderr).toContain(`weave route accept ${siteNetwork}`);
   await lab.settled(admin, friend);
   expect(await routeOn(friend, siteNetwork)).toMatchObject({ state: "active", unaccepted: "limit" });

@@ -235,13 +235,13 @@ test("weave.egress and domainNames permit a service's replicas, also later ones 
 
 test("a host cannot add a replica to a name that is approved for another, nor make that name a service", async () => {
   const db = await serve("h2", "db", "");
-  await sh("h1", "weave dns approve db h2; weave dns approve web h2");
+  await sh("h1", "weave dns approve h2 db; weave dns approve h2 web");
   await serve("h3", "impostor", "--service db");
   await lab.settled();
   expect([await resolve(client, "db"), await resolve(client, "web")]).toEqual([db.address, web]);
   expect(await answers(client, web)).toBe("blue");
   expect(await traced("client web:80")).toEqual([0, "web reachable", "blue reachable"]);
-  await sh("h1", "weave dns revoke db h2; weave dns revoke web h2");
+  await sh("h1", "weave dns revoke h2 db; weave dns revoke h2 web");
   await lab.settled();
   expect(await answers(client, await resolve(client, "db"))).toBe("db,impostor");
 });
@@ -257,7 +257,7 @@ test("a client of an exit gateway uses services, and sends no service address th
   await site.connect("h2");
   await sh("h2", `ip route replace default via ${machine}; weave route add default`);
   expect(await says("h2", `weave route add ${serviceRange}`)).toContain("reserved");
-  await sh("h1", "weave route approve default h2");
+  await sh("h1", "weave route approve h2 default");
   const routed = await lab.attach("h1", "--route default");
   await lab.settled();
   await soon(() => sh(routed, `curl -s --noproxy '*' -m 2 ${internet}`)).toBe(siteAddressOf("h2"));

@@ -169,7 +169,7 @@ test("a policy sees the client's address, and only the flag admits private clien
 test("an approved name keeps a member's container of the same name from the port", async () => {
   await add("web", "8080:80", { mayMove: true });
   await attach(office, "--name=web");
-  await sh(home, `weave dns approve web ${home}; docker stop -t 0 web`);
+  await sh(home, `weave dns approve ${home} web; docker stop -t 0 web`);
   await soon(listed).toMatch(/8080.*waits for a container.*the name is taken/);
   expect(await get(8080)).toBe("");
   await sh(home, "docker start web");
@@ -311,7 +311,7 @@ describe("with the other features", () => {
 
   test("beside another host's default route the ports work; with its own, connections leave by it", async () => {
     await sh(office, "weave route add default");
-    await sh(home, `weave route approve default ${office}`);
+    await sh(home, `weave route approve ${office} default`);
     await lab.settled();
     expect(await sh(vps, "weave route ls")).toMatch(/default.*closed/);
     await start("mail", "--label weave.route=default", "httpd -f -h /www");
@@ -319,7 +319,7 @@ describe("with the other features", () => {
     await soon(() => get(25)).toMatch("hello");
     await sh(office, "weave route rm default");
     await sh(vps, "weave route add default; ip route del 198.51.100.0/24; ip route replace default via 192.168.5.10");
-    await sh(home, `weave route approve default ${vps}`);
+    await sh(home, `weave route approve ${vps} default`);
     await soon(() => sh(home, `docker exec mail timeout 2 wget -qO- ${stranger} || true`)).toMatch("192.168.5.1");
     expect(await get(25)).toContain("hello");
   });

@@ -207,7 +207,7 @@ test("nothing stays in the kernel after the last approval is revoked, or after a
   expect(await traces("h3")).toContain("ipv4.conf.site.forwarding = 1");
   await sh("h3", "weave reset --force");
   expect(await traces("h3")).not.toMatch(ofRoutes);
-  await sh("h1", `weave route revoke ${siteNetwork} h3; weave detach ${lab.pathOf("h1c1")}`);
+  await sh("h1", `weave route revoke h3 ${siteNetwork}; weave detach ${lab.pathOf("h1c1")}`);
   for (const network of [siteNetwork, "default"])
     await lab.client("h1").call("DELETE /v1/routes/approvals", { network, host: "h2" });
   await lab.settled();

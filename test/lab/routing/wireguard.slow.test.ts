@@ -48,7 +48,7 @@ beforeAll(async () => {
   for (const host of ["h1", "h2"]) await sh(host, "sysctl -w net.ipv4.ip_forward=0");
   await site.connect("h1");
   await sh("h1", `ip route add 192.168.6.0/24 via ${machine}; weave route add ${siteNetwork}`);
-  await sh("h1", `weave route approve ${siteNetwork} h1 --name printer=${machine}`);
+  await sh("h1", `weave route approve h1 ${siteNetwork} --name printer=${machine}`);
   [laptop, tunnel] = await dial("h2");
 });
 
@@ -66,7 +66,7 @@ test("the laptop finds and reaches the printer after weave expose --from", async
 test("a route counts for the laptop only while it is approved", async () => {
   await sh("h1", "weave route add 192.168.6.0/24");
   await soon(() => seenAs(beyond)).toBe(gateway);
-  await sh("h1", "weave route revoke 192.168.6.0/24 h1");
+  await sh("h1", "weave route revoke h1 192.168.6.0/24");
   await lab.settled();
   expect(await sh("h2", "weave route ls")).toContain("unapproved");
   expect(await seenAs(beyond)).toBe("");
@@ -78,7 +78,7 @@ test("the laptop of a confined host reaches only the machines that the host may 
   await sh("h1", "weave host confine h2 weave");
   await lab.settled();
   expect(await seenAs(machine)).toBe("");
-  await sh("h1", `weave route approve --use ${machine}/32 h2`);
+  await sh("h1", `weave route approve --use h2 ${machine}/32`);
   await soon(() => seenAs(machine)).toBe(gateway);
   expect(await seenAs(neighbour)).toBe("");
   await sh("h2", "weave hide");
