@@ -39,7 +39,7 @@ test("an undo that succeeds leaves no route within its network accepted", async 
   const routes = new AcceptedRoutes(new MemoryDisk());
   const remove = (network: string) => routes.remove(cidr(network), async () => {});
   for (const network of ["203.0.113.0/24", "203.0.113.0/25", "198.51.100.0/24"]) routes.add(cidr(network));
-  await expect(remove("203.0.113.0/25")).rejects.toThrow("--undo 203.0.113.0/24");
+  await expect(remove("203.0.113.0/25")).rejects.toThrow("weave route decline 203.0.113.0/24");
   expect(await remove("203.0.113.0/24")).toBe(true);
   expect(routes.all().map(formatCidr)).toEqual(["198.51.100.0/24"]);
   expect(await remove("203.0.113.0/24")).toBe(false);

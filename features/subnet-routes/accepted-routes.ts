@@ -89,7 +89,7 @@ export class AcceptedRoutes {
       .filter((accepted) => accepted.prefixLength < network.prefixLength && cidrContains(accepted, network.address))
       .toSorted((a, b) => a.prefixLength - b.prefixLength);
     if (widest !== undefined) {
-      const text = `this host has accepted all of ${formatCidr(widest)}, which contains ${formatCidr(network)}. Run weave route accept --undo ${formatCidr(widest)}`;
+      const text = `this host has accepted all of ${formatCidr(widest)}, which contains ${formatCidr(network)}. Run weave route decline ${formatCidr(widest)}`;
       throw apiError("ROUTE_UNKNOWN", text, { network: formatCidr(network) });
     }
     const within = this.all().filter((accepted) => isCovered(accepted, [network]));

@@ -74,13 +74,15 @@ export function addCommands(program: Command): void {
     summary: "Let this host's programs use the routes within a network",
     details:
       "A gateway can read and change the traffic of its route. So a host's own programs wait for this command if a route has public addresses or one of the host's name servers, or if the host joined for some networks only. weave route ls shows such routes.\n\nIt holds for all routes within NETWORK, also for future ones and other gateways. Containers with the label weave.route need no acceptance.",
-    examples: [
-      ["route accept 203.0.113.0/24", ""],
-      ["route accept --undo 203.0.113.0/24", ""],
-    ],
-  })
-    .option("--undo", "take back every acceptance within NETWORK")
-    .action(lazily(async () => (await import("../networks/route.ts")).accept));
+    examples: [["route accept 203.0.113.0/24", ""]],
+  }).action(lazily(async () => (await import("../networks/route.ts")).accept));
+
+  command(route, {
+    usage: "decline <network>",
+    summary: "Withdraw this host's acceptance of routes",
+    details: "Undoes every weave route accept within NETWORK. Routes that do not need to be accepted stay in use.",
+    examples: [["route decline 203.0.113.0/24", ""]],
+  }).action(lazily(async () => (await import("../networks/route.ts")).decline));
 
   withWaitOptions(
     command(route, {

@@ -95,12 +95,15 @@ function noteIfPublic(network: string): void {
   );
 }
 
-export async function accept(network: string, { json = false, undo = false }: OutputOptions & { undo?: boolean }) {
-  const answer = await new WeaveClient().call(undo ? "DELETE /v1/routes/accepted" : "PUT /v1/routes/accepted", {
-    network,
-  });
-  const takenBack = `no acceptance within ${network} remains. Routes that need none stay in use; weave route ls shows them`;
-  print({ json }, answer, () => (undo ? takenBack : `this host accepts the routes within ${network}`));
+export async function accept(network: string, options: OutputOptions): Promise<void> {
+  const answer = await new WeaveClient().call("PUT /v1/routes/accepted", { network });
+  print(options, answer, () => `this host accepts the routes within ${network}`);
+}
+
+export async function decline(network: string, options: OutputOptions): Promise<void> {
+  const answer = await new WeaveClient().call("DELETE /v1/routes/accepted", { network });
+  const text = `no acceptance within ${network} remains. Routes that need none stay in use; weave route ls shows them`;
+  print(options, answer, () => text);
 }
 
 /**

@@ -100,7 +100,7 @@ test("the friend's root accepts one more network, and each route needs its agree
   await weave(friend, "route", "accept", siteNetwork);
   await site.becomes(friend, machine, gateway);
   // The admin's approval is now known to be in force everywhere, so only the missing acceptance can close the route.
-  await weave(friend, "route", "accept", "--undo", siteNetwork);
+  await weave(friend, "route", "decline", siteNetwork);
   expect(await site.seenAs(friend, machine)).toBeUndefined();
 });
 
@@ -124,7 +124,7 @@ test("a host's own programs keep their way to a public address until its root ac
   await site.becomes(member, publicAddress, gateway);
   await restart(member);
   expect(await routeOn(member, publicNetwork)).toMatchObject({ unaccepted: null });
-  await weave(member, "route", "accept", "--undo", publicNetwork);
+  await weave(member, "route", "decline", publicNetwork);
   expect(await site.seenAs(member, publicAddress)).toBe(underlayOf(member));
 });
 
@@ -165,7 +165,7 @@ test("a mesh whose range is public gets a host's traffic only after its root acc
   await lab.settled(admin, member);
   expect(await sh(member, `ip route get ${machine}`)).toContain("dev weave");
 
-  const undo = ["route", "accept", "--undo", publicNetwork];
+  const undo = ["route", "decline", publicNetwork];
   await weave(member, "expose");
   expect(await tries(member, ...undo)).toMatchObject(failure(5, "weave hide"));
   await weave(member, "hide");
@@ -211,7 +211,7 @@ test("neither the range nor a network's subnet draws a part of the host's VPN or
   await weave(member, "route", "accept", "172.20.0.0/16");
   await lab.settled(admin, member);
   expect(await routeTo(behindVpn)).toContain("dev weave");
-  await weave(member, "route", "accept", "--undo", "172.20.0.0/16");
+  await weave(member, "route", "decline", "172.20.0.0/16");
   expect(await routeTo(behindVpn)).toContain(outside);
   await weave(member, "route", "accept", "172.20.0.0/16");
 
