@@ -41,15 +41,23 @@ export function addCommands(program: Command): void {
     examples: [["publish ls", ""]],
   }).action(lazily(async () => (await import("../networks/publish.ts")).list));
 
+  command(publish, {
+    usage: "approve <host> <container> <port>",
+    summary: "Allow a host to publish ports of a container",
+    details: "Run it on an admin. At these ports of the container, the host can pose as any public address.",
+    examples: [["publish approve vps mail 25", ""]],
+  })
+    .option(network[0], network[1])
+    .action(lazily(async () => (await import("../networks/publish.ts")).approve));
+
   withWaitOptions(
     command(publish, {
-      usage: "approve <host> <container> <port>",
-      summary: "Allow a host to publish ports of a container",
-      details: "Run it on an admin. At these ports of the container, the host can pose as any public address.",
-      examples: [["publish approve vps mail 25", ""]],
+      usage: "revoke <host> <container> <port>",
+      summary: "Withdraw a host's approval to publish ports",
+      details: "Run it on an admin. Connections that depend on the approval are closed.",
+      examples: [["publish revoke vps mail 25", ""]],
     }),
   )
     .option(network[0], network[1])
-    .option("--undo", "withdraw the approval, and end its connections")
-    .action(lazily(async () => (await import("../networks/publish.ts")).approve));
+    .action(lazily(async () => (await import("../networks/publish.ts")).revoke));
 }

@@ -11,7 +11,6 @@ interface Options extends WaitOptions {
   readonly masquerade?: boolean;
   readonly host?: string;
   readonly mayMove?: boolean;
-  readonly undo?: boolean;
 }
 
 export async function add(name: string, ports: string, { json = false, network, masquerade, host, mayMove }: Options) {
@@ -37,20 +36,16 @@ export async function list(options: Options): Promise<void> {
   );
 }
 
-export async function approve(host: string, name: string, ports: string, { network, undo, ...options }: Options) {
+export async function approve(host: string, name: string, ports: string, { network, ...options }: Options) {
+  const answer = await new WeaveClient().call("PUT /v1/published/approvals", { host, name, ports, network });
+  print(options, answer, () => `${host} may publish ${ports} of ${name}`);
+}
+
+export async function revoke(host: string, name: string, ports: string, { network, ...options }: Options) {
   const client = new WeaveClient();
-  const answer = await client.call(`${undo ? "DELETE" : "PUT"} /v1/published/approvals`, {
-    host,
-    name,
-    ports,
-    network,
-  });
-  const render = () =>
-    undo
-      ? `${host} has no approval to publish ${ports} of ${name}. A port stays open if ${name} runs on ${host} itself, or if it was published with --masquerade: close it with weave publish rm on ${host}`
-      : `${host} may publish ${ports} of ${name}`;
-  if (undo) await printEnforced(client, options, { kinds: ["ports"] }, answer, render);
-  else print(options, answer, render);
+  const answer = await client.call("DELETE /v1/published/approvals", { host, name, ports, network });
+  const text = `${host} has no approval to publish ${ports} of ${name}. A port stays open if ${name} runs on ${host} itself, or if it was published with --masquerade: close it with weave publish rm on ${host}`;
+  await printEnforced(client, options, { kinds: ["ports"] }, answer, () => text);
 }
 
 function publishedText(published: readonly PublicationView[]): string {

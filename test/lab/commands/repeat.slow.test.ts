@@ -36,7 +36,7 @@ const rows: readonly Row[] = [
   ["h2", "publish add game 7100/udp", ["publish add www 7100/udp", 5]],
   ["h2", "publish rm 7100/udp", ["publish rm 7000-7002", 5]],
   ["h1", "publish approve h2 game 7000-7002/udp", ["publish approve h2 game 7002-7000", 2]],
-  ["h1", "publish approve --undo h2 game 7000-7002/udp", ["publish approve --undo h2 game 7000/udp", 4]],
+  ["h1", "publish revoke h2 game 7000-7002/udp", ["publish revoke h2 game 7000/udp", 4]],
   ["h2", "publish rm 7000-7002/udp"],
   ["h2", "dns rm $NETNS --name www"],
   ["h2", "detach $NETNS", ["detach typo", 4]],

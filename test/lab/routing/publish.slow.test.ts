@@ -225,7 +225,7 @@ test("the publishing host gets answers only for public addresses, and only of ap
   // A confined host's next packets would not even arrive, and the container's own rules must hold too.
   await sh(home, `weave host unconfine ${vps}`);
   expect(await answeredSources("lobby2", ["198.18.0.1"])).toEqual([]);
-  await sh(home, `weave publish approve --undo ${vps} lobby 7002-7003/udp`);
+  await sh(home, `weave publish revoke ${vps} lobby 7002-7003/udp`);
   await lab.settled();
   expect(await answeredSources("lobby", ["198.18.0.3"])).toEqual([]);
   await sh(home, `weave host confine ${vps} weave`);
