@@ -160,6 +160,6 @@ export function assertMayHaveList(network: string): void {
     throw apiError("NETWORK_INVALID", text, { network });
   }
   if (network !== defaultNetworkName) return;
-  const text = `the network ${network} cannot have an allowlist, because all its containers could then reach each other. Create a separate network with weave network create`;
+  const text = `the network ${network} cannot have an allowlist, because all its containers could then reach each other. Create a separate network with weave network add`;
   throw apiError("NETWORK_REFUSED", text, { network });
 }

@@ -162,7 +162,7 @@ export class Networks implements Feature {
   get(name: string): Network {
     const network = this.find(name);
     if (network !== undefined) return network;
-    const text = `there is no network ${name}; weave network ls lists the networks, and weave network create adds one`;
+    const text = `there is no network ${name}; weave network ls lists the networks, and weave network add adds one`;
     throw apiError("NETWORK_UNKNOWN", text, { network: name });
   }
 

@@ -77,7 +77,7 @@ beforeAll(async () => {
   await connect();
   await ok("host1", "weave launch");
   // The tests choose addresses in it.
-  await ok("host1", "weave network create mesh --subnet 10.38.0.0/15");
+  await ok("host1", "weave network add mesh --subnet 10.38.0.0/15");
   const { token } = JSON.parse(await ok("host1", "weave invite --json")) as { token: string };
   await ok("host2", `weave join ${token}`);
 }, 40 * minute);

@@ -9,23 +9,23 @@ export function addCommands(program: Command): void {
     summary: "Manage separate networks",
     details: "Containers of different networks do not hear or reach each other. The default network is weave.",
     examples: [
-      ["network create db", ""],
+      ["network add db", ""],
       ["attach --network db postgres", ""],
     ],
   }).enablePositionalOptions();
 
   command(network, {
-    usage: "create <name>",
+    usage: "add <name>",
     summary: "Create a network for the whole mesh",
     details: "Run it on any host. Prints the network's subnet. If the network exists, only --ipv6 changes it.",
     examples: [
-      ["network create db", ""],
-      ["network create cameras --subnet 10.36.1.0/24", ""],
+      ["network add db", ""],
+      ["network add cameras --subnet 10.36.1.0/24", ""],
     ],
   })
     .option("--subnet <CIDR>", "a part of the mesh's range for its addresses (default: a free part)")
     .option("--ipv6", "give its containers an IPv6 address too, from their next start")
-    .action(lazily(async () => (await import("../networks/network.ts")).create));
+    .action(lazily(async () => (await import("../networks/network.ts")).add));
 
   command(network, {
     usage: "ls",

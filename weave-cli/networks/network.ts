@@ -1,4 +1,4 @@
-/** `weave network create`, `ls` and `rm`. */
+/** `weave network add`, `ls` and `rm`. */
 
 import { WeaveClient } from "../../api/client.ts";
 import type { NetworkView } from "../../api/networks.ts";
@@ -14,7 +14,7 @@ interface Options {
 }
 
 /** Creates a network for the whole mesh, and prints its subnet. */
-export async function create(name: string, { json = false, subnet, ipv6 }: Options): Promise<void> {
+export async function add(name: string, { json = false, subnet, ipv6 }: Options): Promise<void> {
   const created = await explainingWait(new WeaveClient().call("POST /v1/networks", { name, subnet, ipv6 }), json);
   print({ json }, created, (network) => network.subnet);
 }

@@ -162,7 +162,7 @@ export class Hosts implements AsyncDisposable {
     const hosts = setting === "local" ? ["h10"] : ["h10", "h11"];
     for (const host of hosts)
       await getOrCreate(this.#serviceHosts, host, () => this.#join(host, "--fast-path=trusted=10.99.0.10/31"));
-    await this.#lab.ok("h10", "weave", "network", "create", network);
+    await this.#lab.ok("h10", "weave", "network", "add", network);
     await this.#lab.settled(...hosts);
     const client = await this.#attach("h10", `--network=${network}`);
     const server = await this.#attach(

@@ -30,7 +30,7 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
     await lab.ok(outside, "weave", "route", "add", "192.0.2.0/24");
     await onController("route", "approve", "visitor", "192.0.2.0/24");
     await onController("dns", "approve", "visitor", "*.shop");
-    await onController("network", "create", "robots");
+    await onController("network", "add", "robots");
     await onController("host", "confine", "visitor", "weave", "robots");
     await onController("host", "unconfine", "visitor");
     await onController("host", "rename", "visitor", "office");

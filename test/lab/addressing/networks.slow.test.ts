@@ -58,8 +58,8 @@ test("a member that is not an admin creates networks, and all hosts learn them",
   // As Docker leaves a host.
   await filterBridges(lab, "h2");
   await sh("h2", "iptables -N DOCKER-USER; iptables -A FORWARD -j DOCKER-USER; iptables -P FORWARD DROP");
-  await sh("h2", "weave network create db");
-  await sh("h1", "weave network create web --subnet 10.33.7.0/24");
+  await sh("h2", "weave network add db");
+  await sh("h1", "weave network add web --subnet 10.33.7.0/24");
   for (const host of ["h1", "h2", "h3"]) expect(await listed(host)).toBe("weave: db: web:");
   expect(await sh("h2", "ip link")).not.toContain("weavenet");
 
@@ -184,7 +184,7 @@ test("containers and exposed hosts have no IPv6 address until their network asks
   await sh("h1", "sysctl -w net.ipv6.conf.all.forwarding=1; weave expose --network web");
   const hostAddresses = () => sh("h1", "ip address show type bridge");
   expect([web2.ipv6, default2.ipv6, await hostAddresses()]).toEqual(["", "", expect.not.stringContaining("inet6 fd")]);
-  await sh("h2", "weave network create web --ipv6");
+  await sh("h2", "weave network add web --ipv6");
   const { ipv6 } = await attach("h2", "--network web", web2);
   await settled();
   expect(await hostAddresses()).toContain("inet6 fd");

@@ -83,7 +83,7 @@ describe("30 containers", () => {
 
   beforeAll(async () => {
     await lab.startDocker("h1");
-    await lab.sh("h1", "weave network create --ipv6 back");
+    await lab.sh("h1", "weave network add --ipv6 back");
     await lab.sh("h1", "docker network create -d weave --ipam-driver weave --ipv6 back");
     for (const { name, policy, network } of servers)
       await run(name, `--restart ${policy} --network ${network} -v /data ${server()}`);

@@ -48,7 +48,7 @@ test("an export of what commands have set up differs on no host", async () => {
   writeFileSync(pathOf("db.json"), JSON.stringify(policy));
   const commands = {
     [home]: [
-      "network create shared",
+      "network add shared",
       `host confine ${vps} weave`,
       `publish approve ${vps} h1c1 80`,
       `route approve ${office} ${siteNetwork} --name printer=${machine}`,

@@ -27,7 +27,7 @@ const rows: readonly Row[] = [
   ["h2", "expose"],
   ["h2", "expose --name gateway --from eth9"],
   ["h2", "hide", ["hide --network typo", 4]],
-  ["h2", "network create back --subnet 10.36.1.0/24", ["network create back --subnet 10.36.2.0/24", 5]],
+  ["h2", "network add back --subnet 10.36.1.0/24", ["network add back --subnet 10.36.2.0/24", 5]],
   ["h2", "attach $NETNS"],
   ["h2", "attach --label app=web $NETNS"],
   ["h2", "dns add $NETNS --name www", ["dns add typo --name www", 4]],

@@ -45,7 +45,7 @@ beforeAll(async () => {
 });
 
 test("names separate networks, a hidden host and an unapproved route, and resolves names as the source does", async () => {
-  await sh("h2", `weave route add ${siteNetwork}; weave network create shop`);
+  await sh("h2", `weave route add ${siteNetwork}; weave network add shop`);
   await sh("h1", `weave dns add ${machine} --name printer`);
   const db = await lab.attach("h2", "--network=shop --name=h2c1 --name=db");
   await lab.settled();

@@ -137,7 +137,7 @@ describe("real programs find those of their own network, and hear no other", () 
     await lab.file("group", "root:x:0:\navahi:x:0:\n");
     for (const host of ["h1", "h2"]) {
       const path = lab.pathOf(`${host}c2`);
-      await sh(host, `weave network create robots; weave detach ${path}; weave attach --network robots ${path}`);
+      await sh(host, `weave network add robots; weave detach ${path}; weave attach --network robots ${path}`);
     }
   });
 

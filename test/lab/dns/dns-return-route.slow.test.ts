@@ -35,7 +35,7 @@ test("a host that founds or joins a mesh never has a routing rule, also after it
 });
 
 test("a container of a separate network gets responses, although the host has no address there", async () => {
-  await sh("h1", "weave network create db");
+  await sh("h1", "weave network add db");
   await expectResponse("h1", "third", "--network db");
   expect(await hasHadRoutingRule("h1")).toBe(true);
 });

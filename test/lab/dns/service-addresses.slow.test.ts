@@ -132,7 +132,7 @@ test("a replica with its stop signal gets no connections, stays in tasks.NAME, a
 });
 
 test("a network without services gets no rules, and a client on two networks uses its address on each", async () => {
-  await sh("weave network create back");
+  await sh("weave network add back");
   const quiet = await lab.attach("h1", "--network back");
   await lab.settled("h1", "h2");
   expect(await lab.sh(quiet, "nft list tables; ip route show 247.67.0.0/16")).toBe("");

@@ -112,7 +112,7 @@ describe("the number of base chains", () => {
     await lab.apply(networkPolicy("default/web", selecting("web")));
     await lab.sh(
       "h1",
-      `weave network create db; weave expose --network db
+      `weave network add db; weave expose --network db
       weave route add 192.168.5.0/24
       weave publish add web 8080:80
       ip link add lan0 type veth peer name lan0x; ip link set lan0x up; weave lan add lan0`,

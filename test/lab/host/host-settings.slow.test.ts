@@ -55,7 +55,7 @@ test("without Docker, only a gateway of containers, a route and a Kubernetes nod
   // A new namespace inherits it from the machine.
   await sh("sysctl -w net.ipv4.ip_forward=0");
   const before = await settings();
-  await sh("weave launch; weave network create db; weave expose");
+  await sh("weave launch; weave network add db; weave expose");
   await Promise.all([lab.attach("h1"), lab.attach("h1", "--network db")]);
   expect(await changesSince(before)).toEqual([]);
 

@@ -116,7 +116,7 @@ describe("a bridged mesh with all features", () => {
     const netns = lab.containers().find(({ name }) => name === "h1c2")?.netns ?? "";
     await weave("attach", "--label", "app=web", netns);
     await weave("policy", "apply", fileURLToPath(new URL("../../policy/deny-web.yaml", import.meta.url)));
-    await weave("network", "create", "db");
+    await weave("network", "add", "db");
     await weave("expose", "--network", "db");
     await weave("route", "add", "192.168.5.0/24");
     await lab.ok("h1", "ip", "link", "add", "lan0", "type", "veth", "peer", "name", "lan0x");

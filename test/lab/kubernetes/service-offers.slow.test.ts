@@ -177,7 +177,7 @@ test("a container's egress policy applies, and a separate network and a confined
   const egress = [{ to: [{ ipBlock: { cidr: `${services.h3}/32` } }] }];
   await lab.apply(networkPolicy("default/early", { ...selecting("early"), policyTypes: ["Egress"], egress }));
   expect(await fromEarly()).toEqual(["", clients.get(await gateway())]);
-  await sh("h1", "weave policy rm early; weave network create apart");
+  await sh("h1", "weave policy rm early; weave network add apart");
   const apart = await lab.attach("h1", "--network apart");
   await sh(apart, "ip route add default via 169.254.67.83");
   await lab.hostAddress("h5");

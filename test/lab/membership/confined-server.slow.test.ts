@@ -49,7 +49,7 @@ const hasKernelPath = (wanted: boolean) =>
 
 test("a policy that names a host refuses the same labels on another one", async () => {
   await site.connect(office);
-  await weave(vps, "network", "create", "shop_back");
+  await weave(vps, "network", "add", "shop_back");
   await weave(office, "route", "add", siteNetwork);
   await weave(vps, "route", "approve", office, siteNetwork);
   await writeFile(`${stateOfVps()}.json`, JSON.stringify(policy));

@@ -19,7 +19,7 @@ test("status warns of a name that a confined host shares, until an admin has app
 });
 
 test("a feature warns after a confinement", async () => {
-  await run("network create jobs");
+  await run("network add jobs");
   await run("host confine h2 jobs");
   await sh(
     "h1",

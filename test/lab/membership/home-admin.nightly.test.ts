@@ -35,7 +35,7 @@ test("the office joins through the confined server, and gets a direct path to th
 }, 240_000);
 
 test("the server is no admin, and cannot use a separate network", async () => {
-  await sh(home, "weave network create shop_back");
+  await sh(home, "weave network add shop_back");
   await follow("5.");
   await soon(office, "weave network ls").toContain("shop_back");
   expect(await sh(vps, "weave network ls")).not.toContain("shop_back");

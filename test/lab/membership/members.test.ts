@@ -90,8 +90,8 @@ const refusalOn = async (host: string, ...words: string[]) => {
 test("a host deletes its token when it has joined, and starts again without it", async () => {
   expect(await hasFile("h4", "/run/weave/token")).toBe(false);
   await weave("h4", "reset", "--force");
-  await weave("h1", "network", "create", "robots");
-  await weave("h1", "network", "create", "db");
+  await weave("h1", "network", "add", "robots");
+  await weave("h1", "network", "add", "db");
   expect(await refusalOn("h1", "invite", "--network=robot")).toContain("there is no network robot");
   const words = ["--uses=2", "--network=robots", "--ephemeral", "--address=10.99.0.2"];
   const token = await invite("h1", ...words);
@@ -129,7 +129,7 @@ test("a confined host has containers and names in its network, and refuses all o
     ["attach", "--network=robots", "--interface=more", "10.32.0.77/13", robot.path],
     ["attach", "--network=robots", "--allow-address=10.32.9.1", robot.path],
     ["expose"],
-    ["network", "create", "more"],
+    ["network", "add", "more"],
   ])
     expect(await refusalOn("h4", ...words)).toMatch(/confined to robots.*weave host confine/);
   // An address outside the mesh is on the default network, so an approval does not help.

@@ -61,7 +61,7 @@ test("a worker reaches an admin's container on the prepared network, and cannot 
   for (const sender of [worker, "h3"]) expect(await lab.pings(sender, hidden.address)).toBe(false);
   await expect(lab.attach("h3", "--network weave")).rejects.toThrow("cannot use network weave");
   expect(await tries("h3", "prepare", "--network=a/b", `${folder}2`, ...admins)).toMatchObject(failure(2, "a/b"));
-  await weave("h1", "network", "create", "later");
+  await weave("h1", "network", "add", "later");
 });
 
 test("the report of a prepared admin does not have its private key", async () => {

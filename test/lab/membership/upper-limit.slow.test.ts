@@ -47,7 +47,7 @@ async function addWithGateway(host: string, network?: string): Promise<string> {
 }
 
 test("the friend stays in its network when the admin ends the confinement, and both see what waits", async () => {
-  await sh(admin, "weave network create shared; weave network create backups");
+  await sh(admin, "weave network add shared; weave network add backups");
   await site.connect(admin);
   await sh(admin, `ip route add ${publicNetwork} via ${machine}`);
   await weave(friend, "reset", "--force");
@@ -203,7 +203,7 @@ test("neither the range nor a network's subnet draws a part of the host's VPN or
   await resetAdminAndMember();
   await sh(member, `: >/run/resolv.conf; ip route add 172.16.0.0/12 ${outside}; ip route add 172.20.1.0/24 ${outside}`);
   await sh(admin, "weave launch --name=h1 --ipalloc-range=172.20.0.0/16");
-  await weave(admin, "network", "create", "inside", "--subnet=172.20.1.128/25");
+  await weave(admin, "network", "add", "inside", "--subnet=172.20.1.128/25");
   await join(member);
   await eventually(() => weave(member, "status")).toMatch(/no address on the mesh.* reaches 172\.16\.0\.0\/12/);
   expect(await addWithGateway(member)).toContain("reaches 172.16.0.0/12");

@@ -51,7 +51,7 @@ describe("a bridged mesh", () => {
   let [web, db, other] = [] as unknown as [Box, Box, Box];
 
   test("subnets and networks are separate, and a container cannot borrow an address", async () => {
-    await lab.sh("h1", "weave network create back");
+    await lab.sh("h1", "weave network add back");
     await lab.settled();
     [web, db, other] = await Promise.all([
       lab.attach("h1", "--name web --label app=web"),

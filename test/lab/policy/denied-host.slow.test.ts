@@ -93,7 +93,7 @@ test("machines that the denied host masquerades, and its address on another netw
   expect(await pings(behindDenied, db.address)).toBe(false);
 
   // The hosts get these addresses after the policy, so its rules must follow the ring.
-  await sh("h1", "weave network create back");
+  await sh("h1", "weave network add back");
   const back = await lab.attach("h1", "--network back --label app=db");
   const open = await lab.attach("h1", "--network back");
   await lab.settled();

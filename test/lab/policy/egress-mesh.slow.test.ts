@@ -30,7 +30,7 @@ async function expectRestricted(host: string, container = jobOn(host)): Promise<
 
 beforeAll(async () => {
   await lab.connect("h2");
-  await sh("h1", "weave network create ci");
+  await sh("h1", "weave network add ci");
   await lab.settled(...hosts);
   await Promise.all(
     hosts.map(async (host) => {
@@ -99,7 +99,7 @@ test("an admin's edits take effect on both hosts before the command returns", as
 
 test("a host with a container that it cannot restrict does not count as enforcing", async () => {
   const add = () => attempt("h1", "weave egress add --network older --mesh api.example.com");
-  await sh("h2", "weave network create older; docker network connect bridge job2");
+  await sh("h2", "weave network add older; docker network connect bridge job2");
   const box = await lab.attach("h2", "--network older");
   await soon(() => sh("h1", "weave network ls")).toContain("older");
   await soon(() => lab.warnings("h2")).toContain("job2");
@@ -114,7 +114,7 @@ test("a host with a container that it cannot restrict does not count as enforcin
 });
 
 test("the list outlasts its network, even if a member creates that again with a wider list", async () => {
-  await sh("h1", "weave network create brief; weave egress add --network brief --mesh api.example.com");
+  await sh("h1", "weave network add brief; weave egress add --network brief --mesh api.example.com");
   const label = "--label 'weave.egress=0.0.0.0/0,*.example.net,api.example.com'";
   await sh("h2", `weave network rm brief; docker network create -d weave --ipam-driver weave ${label} brief`);
   await run("h2", "reborn", "--network brief");

@@ -299,7 +299,7 @@ test("doctor and trace find a client whose rules were flushed", async () => {
 
 test("a confined host's service on a shared network takes no name of the client's other networks", async () => {
   const own = await serve("h2", "wiki", "");
-  await sh("h1", "weave network create friends; weave host confine h3 friends");
+  await sh("h1", "weave network add friends; weave host confine h3 friends");
   await lab.settled();
   await lab.attach("h1", "--network friends", client);
   await serve("h3", "friend", "--network friends --service web --service wiki --service game");

@@ -135,7 +135,7 @@ describe("IPv6", () => {
   });
 
   test("a container without IPv6 is listed as such, and its port refuses IPv6 clients at once", async () => {
-    await sh(vps, "weave network create back; weave expose --network back");
+    await sh(vps, "weave network add back; weave expose --network back");
     await lab.settled();
     await attach(second, "--name=old --network=back", "old");
     await add("old", "8082:80", { network: "back" });

@@ -293,7 +293,7 @@ describe("with the other features", () => {
   });
 
   test("a separate network needs the confinement's grant and an address of the host", async () => {
-    await sh(home, "weave network create back");
+    await sh(home, "weave network add back");
     await lab.settled();
     await attach(office, "--name=db --network=back");
     const [approving, adding] = [

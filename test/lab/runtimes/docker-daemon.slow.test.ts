@@ -31,7 +31,7 @@ test("a proxy keeps 500 aliases, and status names a container with more names th
 });
 
 test("weave attach adds a network with its names to a container of Docker, and weave detach leaves the multicast route", async () => {
-  await sh("h1", "weave network create back");
+  await sh("h1", "weave network add back");
   const db = await lab.attach("h1", "--network back --name db");
   await sh("h1", "docker run -d --network weave --name both busybox; weave attach --network back both");
   expect(await sh("h1", "docker exec both nslookup -type=a db")).toContain(db.address);

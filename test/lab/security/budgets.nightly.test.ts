@@ -27,7 +27,7 @@ async function join(host: string, flags = ""): Promise<void> {
 }
 
 beforeAll(async () => {
-  await sh(home, "weave launch; weave network create back");
+  await sh(home, "weave launch; weave network add back");
   paths.db = (await lab.attach(home, "--network back --name db")).path;
   await join(office);
   await lab.settled(home, office);

@@ -26,7 +26,7 @@ async function whileLocked(host: string, locked: readonly string[], work: () => 
 }
 
 beforeAll(async () => {
-  await sh("h1", "weave network create db; weave route approve h2 192.168.5.0/24");
+  await sh("h1", "weave network add db; weave route approve h2 192.168.5.0/24");
   await sh("h2", "ip link add lan up type bridge; ip address add 192.168.5.2/24 dev lan");
   await sh("h1", "sysctl -w net.ipv4.ip_forward=0");
   await lab.hostAddress("h1");

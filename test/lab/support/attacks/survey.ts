@@ -297,7 +297,7 @@ async function pathOfHost(lab: ContainerLab, host: string): Promise<string> {
 /** The hosts h1 and h2, each with a container, and a token for the surveyed hosts. */
 async function foundMesh(lab: ContainerLab) {
   const invite = async (words: string) => /weave join (\S+)/.exec(await lab.sh("h1", `weave invite ${words}`))?.[1];
-  await lab.sh("h1", `weave launch ${launchFlags}; weave network create --ipv6 shop`);
+  await lab.sh("h1", `weave launch ${launchFlags}; weave network add --ipv6 shop`);
   await lab.sh("h2", `weave join ${await invite("--network shop")}`);
   const [member, confined] = await Promise.all([lab.attach("h1"), lab.attach("h2", "--network shop")]);
   return {

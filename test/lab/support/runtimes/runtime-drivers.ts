@@ -117,7 +117,7 @@ function attachRuntime(lab: MeshLab): Runtime {
   const id = "attach";
   const docker = commandsOf(lab, () => [dockerClient]);
   async function start(host: string, services: readonly Service[]): Promise<void> {
-    if (hasSeparate(services)) await lab.ok(host, "weave", "network", "create", id);
+    if (hasSeparate(services)) await lab.ok(host, "weave", "network", "add", id);
     for (const { name, isSeparate, hasRoute } of services) {
       await docker.run(host, name, ["--network=none", "--restart=no", ...dnsFlags]);
       const flags = [...(isSeparate ? [`--network=${id}`] : []), ...(hasRoute ? ["--route=default"] : [])];
