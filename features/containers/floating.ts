@@ -189,6 +189,6 @@ export function routingWarnings(container: Pick<Container, "allowed">, ipam: Ipa
     .filter(({ start, end }) => end - start > 1)
     .map(
       ({ start, end }) =>
-        `other hosts accept this container's packets from ${formatIpv4(start)} to ${formatIpv4(end - 1)} only after an admin has run weave route approve HOST SUBNET`,
+        `other hosts accept this container's packets from ${formatIpv4(start)} to ${formatIpv4(end - 1)} only after an admin has run weave route approve HOST CIDR`,
     );
 }

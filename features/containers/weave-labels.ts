@@ -67,7 +67,7 @@ export const weaveLabels = {
   "weave.route": {
     container: takesEffect,
     attach: "Use --route instead, or the API's field routes",
-    cni: "Remove it, and run weave attach --route NETWORK CONTAINER",
+    cni: "Remove it, and run weave attach --route CIDR CONTAINER",
     podLabel: "Make it an annotation of the pod",
     podAnnotation: takesEffect,
     network: labelEachContainer,

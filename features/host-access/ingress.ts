@@ -232,7 +232,7 @@ export class Ingress {
 
   warnings(): readonly string[] {
     if (this.#origins.length > 0 && this.#deps.ipam().mode === "routed")
-      return ["--expose-from has no effect in a routed mesh. Use weave route add NETWORK --two-way"];
+      return ["--expose-from has no effect in a routed mesh. Use weave route add CIDR --two-way"];
     const { denyingRule, open = [] } = this.#firewalld.ports.get() ?? {};
     if (denyingRule === undefined || open.length > 0) return [];
     return [

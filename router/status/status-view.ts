@@ -241,7 +241,7 @@ function forgeryTexts(status: RouterStatus): readonly string[] {
     )
     .map(
       ({ key, address }) =>
-        `this host drops packets that ${label(key)} sends from ${address}, because that host does not own the address (weave ipam ${address}). If this continues, eject that host. Only if a container there must route for others, run weave route approve HOST SUBNET`,
+        `this host drops packets that ${label(key)} sends from ${address}, because that host does not own the address (weave ipam ${address}). If this continues, eject that host. Only if a container there must route for others, run weave route approve HOST CIDR`,
     );
   return abridgedLines(texts, forgersShownMax, "hosts send from addresses that they do not own");
 }

@@ -21,14 +21,14 @@ export function addCommands(program: Command): void {
     ],
   })
     .usage("[options] [ADDRESS...] CONTAINER")
-    .option("--network <NAME>", "the network; attach again for a further one (default: weave, or the one to change)")
+    .option("--network <NETWORK>", "the network; attach again for a further one (default: weave, or the one to change)")
     .option("--interface <NAME>", "name of the interface inside the container (default: ethwe, or ethweXXXX)")
     .option(
       "--allow-address <CIDR>",
       "further source address, network or MAC that the container may use; repeatable",
       repeated,
     )
-    .option("--route <NETWORK>", "reach this network, or default, as weave route ls shows; repeatable", repeated)
+    .option("--route <CIDR>", "reach this network, or default, as weave route ls shows; repeatable", repeated)
     .option("--label <KEY=VALUE>", "label for network policies, beside those in Docker or podman; repeatable", repeated)
     .option("--namespace <NAME>", "namespace for network policies (default: the Compose project, or default)")
     .option("--name <NAME>", "DNS name, such as db or db.weave.internal (default: the container's name)")
@@ -46,7 +46,7 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--interface <NAME>", "only this interface")
-    .option("--network <NAME>", "only from this network")
+    .option("--network <NETWORK>", "only from this network")
     .action(lazily(async () => (await import("../containers/attach.ts")).detach));
 
   command(program, {
@@ -85,7 +85,7 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--name <NAME>", "DNS name on the mesh (default: the host's name)")
-    .option("--network <NAME>", "the network (default: weave)")
+    .option("--network <NETWORK>", "the network (default: weave)")
     .option(
       "--from <ORIGIN>",
       "let an interface or a network connect to containers; on the network weave, an interface also uses this host's routes; may be repeated",
@@ -99,6 +99,6 @@ export function addCommands(program: Command): void {
     details: "Undoes weave expose, for all addresses unless you name some. The host still reaches containers.",
     examples: [["hide", ""]],
   })
-    .option("--network <NAME>", "only from this network")
+    .option("--network <NETWORK>", "only from this network")
     .action(lazily(async () => (await import("../containers/expose.ts")).hide));
 }

@@ -82,6 +82,6 @@ export function addCommands(program: Command): void {
       ["dns lookup db --network backend", "the addresses of db on a separate network"],
     ],
   })
-    .option("--network <NAME>", "list the name's addresses on this network, and ask no DNS server")
+    .option("--network <NETWORK>", "list the name's addresses on this network, and ask no DNS server")
     .action(lazily(async () => (await import("../networks/dns.ts")).lookup));
 }

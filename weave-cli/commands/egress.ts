@@ -82,7 +82,7 @@ export function addCommands(program: Command): void {
 
 function withListOptions(made: Command): Command {
   made
-    .option("--network <NAME>", "edit this network's list on this host, instead of a container's")
+    .option("--network <NETWORK>", "edit this network's list on this host, instead of a container's")
     .option(
       "--mesh",
       "with --network, on an admin: edit the list that binds all hosts, and wait until they enforce it",

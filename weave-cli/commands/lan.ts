@@ -40,7 +40,7 @@ export function addCommands(program: Command): void {
       ["lan add eth1 --share-dhcp", "use one DHCP server for several LANs"],
     ],
   })
-    .option("--network <NAME>", "the network (default: weave)")
+    .option("--network <NETWORK>", "the network (default: weave)")
     .option("--share-dhcp", "let DHCP, DHCPv6 and router advertisements pass this port")
     .action(checkingConfinement(lazily(async () => (await import("../networks/lan.ts")).add)));
 

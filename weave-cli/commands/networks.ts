@@ -15,7 +15,7 @@ export function addCommands(program: Command): void {
   }).enablePositionalOptions();
 
   command(network, {
-    usage: "add <name>",
+    usage: "add <network>",
     summary: "Create a network for the whole mesh",
     details: "Run it on any host. Prints the network's subnet. If the network exists, only --ipv6 changes it.",
     examples: [
@@ -34,7 +34,7 @@ export function addCommands(program: Command): void {
   }).action(lazily(async () => (await import("../networks/network.ts")).list));
 
   command(network, {
-    usage: "rm <name>",
+    usage: "rm <network>",
     summary: "Remove a network from the whole mesh",
     details: "Run it on any host. It fails while a reachable host uses the network.",
     examples: [["network rm db", ""]],

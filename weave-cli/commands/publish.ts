@@ -4,7 +4,7 @@ import type { Command } from "commander";
 import { command, lazily } from "./command.ts";
 import { withWaitOptions } from "./wait-options.ts";
 
-const network = ["--network <name>", "the container's network (default: weave)"] as const;
+const network = ["--network <NETWORK>", "the container's network (default: weave)"] as const;
 
 export function addCommands(program: Command): void {
   const publish = command(program, {
@@ -24,7 +24,7 @@ export function addCommands(program: Command): void {
     ],
   })
     .option(network[0], network[1])
-    .option("--host <host>", "keep the ports with the container on this host (default: the host that has it now)")
+    .option("--host <HOST>", "keep the ports with the container on this host (default: the host that has it now)")
     .option("--may-move", "follow the container's name to any host. Every member can then take the ports")
     .option("--masquerade", "hide clients behind this host's address. This can make a mail server an open relay")
     .action(lazily(async () => (await import("../networks/publish.ts")).add));

@@ -17,10 +17,10 @@ export function addCommands(program: Command): void {
   }).enablePositionalOptions();
 
   command(route, {
-    usage: "add <network>",
+    usage: "add <cidr>",
     summary: "Make this host a gateway to a network",
     details:
-      "NETWORK is an IPv4 network, or default for all public addresses. Only containers use default. If several hosts add the same network, one is the gateway and the others take over when it fails. If this host is not an admin, an admin must approve the route.",
+      "CIDR is an IPv4 network, or default for all public addresses. Only containers use default. If several hosts add the same network, one is the gateway and the others take over when it fails. If this host is not an admin, an admin must approve the route.",
     examples: [
       ["route add 192.168.5.0/24", ""],
       ["route add default", "traffic leaves with this host's address"],
@@ -31,7 +31,7 @@ export function addCommands(program: Command): void {
     .action(checkingConfinement(lazily(async () => (await import("../networks/route.ts")).add)));
 
   command(route, {
-    usage: "rm <network>",
+    usage: "rm <cidr>",
     summary: "Remove a route that this host added",
     examples: [["route rm 192.168.5.0/24", ""]],
   }).action(lazily(async () => (await import("../networks/route.ts")).remove));
@@ -55,7 +55,7 @@ export function addCommands(program: Command): void {
     .action(lazily(async () => (await import("../networks/route.ts")).list));
 
   command(route, {
-    usage: "approve <host> <network>",
+    usage: "approve <host> <cidr>",
     summary: "Allow a host to be a gateway, or to use a route",
     details:
       "Run it on an admin. The host can read and change all traffic to the network that is not encrypted. If the network is a subnet of the mesh's range, the host can send as every container in it.\n\nThe names are part of the approval, and end with it. --name replaces all its names, and --name none removes them. Without --name they stay.\n\nA confined host uses a route only after an approval with --use, which may name a part of the route's network.",
@@ -70,23 +70,23 @@ export function addCommands(program: Command): void {
     .action(checkingConfinement(lazily(async () => (await import("../networks/route.ts")).approve)));
 
   command(route, {
-    usage: "accept <network>",
+    usage: "accept <cidr>",
     summary: "Let this host's programs use the routes within a network",
     details:
-      "A gateway can read and change the traffic of its route. So a host's own programs wait for this command if a route has public addresses or one of the host's name servers, or if the host joined for some networks only. weave route ls shows such routes.\n\nIt holds for all routes within NETWORK, also for future ones and other gateways. Containers with the label weave.route need no acceptance.",
+      "A gateway can read and change the traffic of its route. So a host's own programs wait for this command if a route has public addresses or one of the host's name servers, or if the host joined for some networks only. weave route ls shows such routes.\n\nIt holds for all routes within CIDR, also for future ones and other gateways. Containers with the label weave.route need no acceptance.",
     examples: [["route accept 203.0.113.0/24", ""]],
   }).action(lazily(async () => (await import("../networks/route.ts")).accept));
 
   command(route, {
-    usage: "decline <network>",
+    usage: "decline <cidr>",
     summary: "Withdraw this host's acceptance of routes",
-    details: "Undoes every weave route accept within NETWORK. Routes that do not need to be accepted stay in use.",
+    details: "Undoes every weave route accept within CIDR. Routes that do not need to be accepted stay in use.",
     examples: [["route decline 203.0.113.0/24", ""]],
   }).action(lazily(async () => (await import("../networks/route.ts")).decline));
 
   withWaitOptions(
     command(route, {
-      usage: "revoke <host> <network>",
+      usage: "revoke <host> <cidr>",
       summary: "Withdraw the approval of a route",
       details: "Run it on an admin. It also removes the route of a host that is gone.",
       examples: [

@@ -32,7 +32,7 @@ export function addCommands(program: Command): void {
       ["service ls --network shop", ""],
     ],
   })
-    .option("--network <NAME>", "only the services of this network")
+    .option("--network <NETWORK>", "only the services of this network")
     .action(lazily(async () => (await import("../networks/service.ts")).list));
 
   command(service, {
@@ -53,6 +53,6 @@ export function addCommands(program: Command): void {
       ["service show web --network shop", "if several networks have a service web"],
     ],
   })
-    .option("--network <NAME>", "the service's network")
+    .option("--network <NETWORK>", "the service's network")
     .action(lazily(async () => (await import("../networks/service.ts")).show));
 }
