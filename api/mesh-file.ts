@@ -88,9 +88,9 @@ const SettingsView = v.object({
   ),
   grants: about(v.array(GrantView), "An admin lists the approvals of all hosts. Any other host lists only its own."),
   confinements: about(v.array(v.object({ host: v.string(), by })), "For each member, the admin that set its networks."),
-  accepted: about(
+  trusted: about(
     v.array(v.object({ key: v.string(), name: v.string(), implied: v.optional(v.boolean()) })),
-    "The members that were accepted with `PUT /v1/settings/accepted`. `implied`: by applying a policy, and only for policies.",
+    "The members whose keys were trusted with `PUT /v1/settings/trusted`. `implied`: by applying a policy, and only for policies.",
   ),
 });
 
@@ -110,7 +110,7 @@ export const settingsRoutes = {
     ),
     errors: ["NOT_AN_ADMIN"],
   },
-  "PUT /v1/settings/accepted": {
+  "PUT /v1/settings/trusted": {
     summary: "Confirm that a member is the host to which policies and mesh files refer by its current name",
     request: v.object({ key, name: word }),
     answer: ChangeView,

@@ -5228,15 +5228,15 @@ paths:
                           description: The key of the admin that last changed the setting.
                       required: [host, by]
                     description: For each member, the admin that set its networks.
-                  accepted:
+                  trusted:
                     type: array
                     items:
                       type: object
                       properties: {key: {type: string}, name: {type: string}, implied: {type: boolean}}
                       required: [key, name]
-                    description: "The members that were accepted with `PUT /v1/settings/accepted`. `implied`: by applying a policy, and only
-                      for policies."
-                required: [self, range, domain, own, networks, allowlists, policies, grants, confinements, accepted]
+                    description: "The members whose keys were trusted with `PUT /v1/settings/trusted`. `implied`: by applying a policy, and
+                      only for policies."
+                required: [self, range, domain, own, networks, allowlists, policies, grants, confinements, trusted]
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
@@ -5320,7 +5320,7 @@ paths:
         default:
           description: Failure, NOT_AN_ADMIN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
-  /v1/settings/accepted:
+  /v1/settings/trusted:
     put:
       summary: Confirm that a member is the host to which policies and mesh files refer by its current name
       requestBody:

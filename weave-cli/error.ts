@@ -35,15 +35,15 @@ export const cliErrors = {
   TRACE_END_UNKNOWN: "unknown",
   /** A mesh file cannot be read, is not valid, or contradicts the mesh. Nothing has changed. Facts: file, line. */
   MESH_FILE_INVALID: "usage",
-  /** The mesh has a password or is open, so it has no admin that could accept keys. */
+  /** The mesh has a password or is open, so it has no admin that could trust keys. */
   MESH_FILE_REFUSED: "refused",
   /** `weave apply` changed a setting, but afterwards the setting differs from the mesh file again. */
   MESH_FILE_CONTESTED: "refused",
   /**
-   * A grant or a policy in a mesh file names a host whose key no admin has accepted. Everything except that host's
+   * A grant or a policy in a mesh file names a host whose key no admin has trusted. Everything except that host's
    * grants has been applied. Facts: hosts.
    */
-  HOST_NOT_ACCEPTED: "refused",
+  HOST_NOT_TRUSTED: "refused",
   /** A change that restricts access is stored, but some hosts do not enforce it. Facts: hosts. */
   NOT_ENFORCED: "failed",
   /** Some hosts did not send their settings to `weave export`. Facts: hosts. */

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { SettingsOutput } from "../../gossip/survey/survey-types.ts";
-import { acceptedKeys } from "../policy/objects/accepted-keys.ts";
+import { trustedKeys } from "../policy/objects/trusted-keys.ts";
 import { home, laptop, office, TestMesh } from "../testing/test-mesh.ts";
 import { MeshFileFeature } from "./feature.ts";
 import type { SettingsDeps } from "./present-settings.ts";
@@ -25,13 +25,13 @@ function admin() {
     mesh,
     hosts,
     asked,
-    accepted: () =>
-      acceptedKeys
+    trusted: () =>
+      trustedKeys
         .on(context)
         .all()
         .map(([{ host, id }]) => [host, id]),
-    accept: async (key: PeerKey, name: string) =>
-      handlers["PUT /v1/settings/accepted"]?.({ key, name }, undefined as never),
+    trust: async (key: PeerKey, name: string) =>
+      handlers["PUT /v1/settings/trusted"]?.({ key, name }, undefined as never),
     fetchRoutes: async () => {
       const answers = await handlers["GET /v1/settings/hosts"]?.({} as never, undefined as never);
       return answers?.map(({ settings }) => settings?.acceptedRoutes);
@@ -44,13 +44,13 @@ function admin() {
   };
 }
 
-test("an acceptance can be repeated, but not after another host has taken the name, and does not pass to that host", async () => {
-  const { hosts, accept, accepted } = admin();
-  expect([await accept(office, "vps"), await accept(office, "vps")]).toEqual([{ changed: true }, { changed: false }]);
+test("a key can be trusted again, but not after another host has taken the name, and does not pass to that host", async () => {
+  const { hosts, trust, trusted } = admin();
+  expect([await trust(office, "vps"), await trust(office, "vps")]).toEqual([{ changed: true }, { changed: false }]);
   hosts.splice(0, 1, { peer: office, name: "vps", state: "ejected" }, { peer: laptop, name: "vps", state: "member" });
-  await expect(accept(office, "vps")).rejects.toMatchObject({ code: "PEER_UNKNOWN" });
-  expect(accepted()).toEqual([[office, "vps"]]);
-  expect(await accept(laptop, "vps")).toEqual({ changed: true });
+  await expect(trust(office, "vps")).rejects.toMatchObject({ code: "PEER_UNKNOWN" });
+  expect(trusted()).toEqual([[office, "vps"]]);
+  expect(await trust(laptop, "vps")).toEqual({ changed: true });
 });
 
 test("each of two commands gets an answer to its own question, and a repeated answer is not kept for a third", async () => {

@@ -4,7 +4,7 @@ import { utf8Encode } from "../../base/bytes.ts";
 import type { SettingsOutput } from "../../gossip/survey/survey-types.ts";
 import { pageBytesMax } from "../../gossip/survey/wire.ts";
 import type { Feature } from "../feature.ts";
-import { acceptedKeys } from "../policy/objects/accepted-keys.ts";
+import { trustedKeys } from "../policy/objects/trusted-keys.ts";
 import { OtherSettings } from "./other-settings.ts";
 import { ownSettings, type SettingsDeps, settingsView } from "./present-settings.ts";
 
@@ -21,11 +21,11 @@ export class MeshFileFeature implements Feature {
         throw apiError("NOT_AN_ADMIN", "other hosts tell their settings only to an admin. Run the command on an admin");
       return this.#others.fetch(this.#members().flatMap(({ peer }) => (peer === self ? [] : peer)));
     },
-    "PUT /v1/settings/accepted": async ({ key, name }) => {
+    "PUT /v1/settings/trusted": async ({ key, name }) => {
       const member = this.#members().find((host) => host.peer === key && host.name === name);
       if (member === undefined)
         throw apiError("PEER_UNKNOWN", `no member has both the name ${name} and the key ${key}`, { peer: name });
-      return { changed: await acceptedKeys.on(this.#deps).change({ host: member.peer, id: name.toLowerCase() }, {}) };
+      return { changed: await trustedKeys.on(this.#deps).change({ host: member.peer, id: name.toLowerCase() }, {}) };
     },
   };
   readonly #deps: SettingsDeps;

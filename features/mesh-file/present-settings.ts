@@ -10,8 +10,8 @@ import { approvedName, nameApprovals } from "../dns/approval.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Exposure } from "../host-access/exposure.ts";
 import type { Networks } from "../networks/host-networks.ts";
-import { acceptedKeys } from "../policy/objects/accepted-keys.ts";
 import { policyValues } from "../policy/objects/shared-values.ts";
+import { trustedKeys } from "../policy/objects/trusted-keys.ts";
 import { mappingText, type Publication, publishApprovals } from "../publish/ports.ts";
 import { routeApprovals, useApprovals } from "../subnet-routes/approval.ts";
 import { destinationText } from "../subnet-routes/destinations.ts";
@@ -92,10 +92,10 @@ export function settingsView(deps: SettingsDeps): SettingsView {
       return grant !== undefined && (isAdmin || grant.host === self) ? { ...grant, by } : [];
     }),
     confinements: deps.members().hosts.map(({ peer, termsBy }) => ({ host: peer, by: termsBy ?? null })),
-    accepted: stored.flatMap(({ name, value }) => {
-      const key = acceptedKeys.keyOf(name);
-      const acceptance = key && acceptedKeys.read(value);
-      return key && acceptance ? { key: key.host, name: key.id, ...acceptance } : [];
+    trusted: stored.flatMap(({ name, value }) => {
+      const key = trustedKeys.keyOf(name);
+      const trust = key && trustedKeys.read(value);
+      return key && trust ? { key: key.host, name: key.id, ...trust } : [];
     }),
   };
 }

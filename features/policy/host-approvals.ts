@@ -9,8 +9,8 @@ import { isHostName } from "../../mesh/members/host-name.ts";
 import type { HostStatus } from "../../mesh/members/members-types.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { SharingDeps } from "../shared-value.ts";
-import { acceptedKeys, reservedNames } from "./objects/accepted-keys.ts";
 import type { Policy } from "./objects/policy.ts";
+import { reservedNames, trustedKeys } from "./objects/trusted-keys.ts";
 import { type ApprovedNames, trustedNamesOf } from "./objects/trusted-names.ts";
 
 type Deps = SharingDeps & Pick<FeatureContext, "members" | "revisions">;
@@ -20,20 +20,20 @@ export class HostApprovals {
   /** A name that two members share after a partition counts only if both are approved. */
   readonly names: Input<ApprovedNames>;
   readonly #deps: Deps;
-  readonly #accepted: ReturnType<typeof acceptedKeys.on>;
+  readonly #trusted: ReturnType<typeof trustedKeys.on>;
   /** The current members by name, and whether they have joined by invitation. */
   readonly #mesh: Input<{ readonly holders: ReadonlyMap<string, readonly HostStatus[]>; readonly invites: boolean }>;
 
   constructor(deps: Deps) {
     this.#deps = deps;
-    this.#accepted = acceptedKeys.on(deps);
+    this.#trusted = trustedKeys.on(deps);
     this.#mesh = derived({ members: deps.revisions.members }, () => {
       const { hosts, admission } = deps.members();
       const members = hosts.filter(({ state }) => state !== "ejected");
       return { holders: Map.groupBy(members, ({ name }) => name), invites: admission === "invitation" };
     });
     this.names = derived(
-      { mesh: this.#mesh, accepted: this.#accepted.entries },
+      { mesh: this.#mesh, trusted: this.#trusted.entries },
       ({ mesh: { holders, invites } }) => {
         // With a password, any host could make itself an admin and approve itself.
         if (!invites) return undefined;
@@ -60,7 +60,7 @@ export class HostApprovals {
   async bindNames(before: Policies, after: Policies, approveHosts: boolean): Promise<void> {
     for (const name of this.#newNamesIn(before, after)) {
       const host = this.#soleHolderOf(name);
-      if (host && (approveHosts || host.state === "admin")) await this.#accepted.set(keyOf(host), { implied: true });
+      if (host && (approveHosts || host.state === "admin")) await this.#trusted.set(keyOf(host), { implied: true });
       else await reservedNames.on(this.#deps).set({ id: name.toLowerCase() }, {});
     }
   }
@@ -71,7 +71,7 @@ export class HostApprovals {
     if (names.length === 0) return [];
     // This includes the void approvals of removed hosts.
     const bound = new Set(
-      Array.from(this.#deps.values.all(), ([name]) => (acceptedKeys.keyOf(name) ?? reservedNames.keyOf(name))?.id),
+      Array.from(this.#deps.values.all(), ([name]) => (trustedKeys.keyOf(name) ?? reservedNames.keyOf(name))?.id),
     );
     return names.filter((name) => !bound.has(name.toLowerCase()));
   }
@@ -101,7 +101,7 @@ export class HostApprovals {
 
   /** A dedicated node needs no approval, because its containers have the label `weave.host` only on the node itself. */
   #isApproved(host: HostStatus): boolean {
-    return host.state === "admin" || host.terms.cluster !== undefined || this.#accepted.get(keyOf(host)) !== undefined;
+    return host.state === "admin" || host.terms.cluster !== undefined || this.#trusted.get(keyOf(host)) !== undefined;
   }
 }
 

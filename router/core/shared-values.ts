@@ -17,8 +17,8 @@ import { hostLevels } from "../../features/levels/announcement.ts";
 import { memberships } from "../../features/multicast/memberships.ts";
 import { declarations } from "../../features/networks/declaration.ts";
 import { networkLimits } from "../../features/networks/limit-report.ts";
-import { acceptedKeys, reservedNames } from "../../features/policy/objects/accepted-keys.ts";
 import { policyValues } from "../../features/policy/objects/shared-values.ts";
+import { reservedNames, trustedKeys } from "../../features/policy/objects/trusted-keys.ts";
 import { clusterSelectedLabels } from "../../features/policy/selected-labels.ts";
 import { publishApprovals } from "../../features/publish/ports.ts";
 import type { SharedValue } from "../../features/shared-value.ts";
@@ -47,7 +47,7 @@ export const kinds: readonly Kind[] = [
   useApprovals,
   grants,
   publishApprovals,
-  acceptedKeys,
+  trustedKeys,
   reservedNames,
   roleRequests,
   roleApprovals,

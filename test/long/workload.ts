@@ -89,7 +89,7 @@ export class Workload {
     };
     const hosts = Object.fromEntries(publishers.map(({ name }) => [name, { publish }]));
     writeFileSync(join(this.#packages, "mesh.yaml"), JSON.stringify({ hosts, policies: [policy] }));
-    await this.#admin.weave("apply", "--prune", "/packages/mesh.yaml", "--accept", this.#steady.name);
+    await this.#admin.weave("apply", "--prune", "/packages/mesh.yaml", "--trust", this.#steady.name);
     await this.#steady.weave("apply", "--prune", "/packages/mesh.yaml");
     for (const { underlayAddress } of publishers)
       await this.#underlay.shell(`curl -fsS --noproxy '*' -m 30 --interface ${siteAddress} ${underlayAddress}:${port}`);

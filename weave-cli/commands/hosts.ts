@@ -36,7 +36,7 @@ export function addCommands(program: Command): void {
       usage: "trust <host>",
       summary: "Give a host the access that belongs to its name",
       details:
-        "Any invited machine can join under a free name. So a host that gets its name after a policy has mentioned it gains nothing from that policy until you run this command on an admin. First check that the host's id in weave host ls is that of your machine.\n\nThis also counts for mesh files, like weave apply --accept HOST. It holds while the host is a member with this name.",
+        "Any invited machine can join under a free name. So a host that gets its name after a policy has mentioned it gains nothing from that policy until you run this command on an admin. First check that the host's id in weave host ls is that of your machine.\n\nThis also counts for mesh files, like weave apply --trust HOST. It holds while the host is a member with this name.",
       examples: [["host trust office", "after you have replaced the machine office"]],
     }),
   ).action(lazily(async () => (await import("../membership/host.ts")).trust));

@@ -38,7 +38,7 @@ export async function trust(host: string, options: WaitOptions): Promise<void> {
   if (member === undefined)
     throw apiError("PEER_UNKNOWN", `unknown host ${host}; weave host ls lists the members`, { peer: host });
   const { key, name, id } = member;
-  const { changed } = await client.call("PUT /v1/settings/accepted", { key, name });
+  const { changed } = await client.call("PUT /v1/settings/trusted", { key, name });
   const render = () => `the host ${id} is trusted as ${name}`;
   await printEnforced(client, options, { kinds: ["policies"] }, { changed, host: name, key }, render);
 }

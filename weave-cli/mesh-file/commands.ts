@@ -11,7 +11,7 @@ import { note, type OutputOptions, print, printLines } from "../output.ts";
 import { followEffect, predictEffect, withOutdated } from "../plan/effect.ts";
 import { changeLines, type Effect, effectLines, planJson, planLines } from "../plan/plan-text.ts";
 import { type ApplyOptions, applyFile, diffFile, exportMesh } from "./operations.ts";
-import type { Plan, UnacceptedHost } from "./plan.ts";
+import type { Plan, UntrustedHost } from "./plan.ts";
 import { type ReadFile, readMeshFile } from "./read.ts";
 import type { Step } from "./step.ts";
 
@@ -43,11 +43,11 @@ export async function apply(path: string, options: Options): Promise<void> {
   if (admin) await printEnforced(client, options, changeOf(plan), result, () => text);
   else print(options, result, () => text);
   noteWarnings(result, options);
-  if (plan.unaccepted.length === 0) return;
-  const hosts = plan.unaccepted.map(({ name }) => name).join(", ");
+  if (plan.untrusted.length === 0) return;
+  const hosts = plan.untrusted.map(({ name }) => name).join(", ");
   throw cliError(
-    "HOST_NOT_ACCEPTED",
-    `nobody has accepted the key of ${hosts}. The file is applied, except for the withheld grants`,
+    "HOST_NOT_TRUSTED",
+    `nobody has trusted the key of ${hosts}. The file is applied, except for the withheld grants`,
     {
       hosts,
     },
@@ -61,7 +61,7 @@ export async function diff(path: string, options: Options): Promise<void> {
   const { result, text } = reportOf(plan, connections, planLines({ changes: plan.steps, connections }));
   print(options, result, () => text);
   noteWarnings(result, options);
-  if (plan.steps.length + plan.unaccepted.length > 0) process.exitCode = 1;
+  if (plan.steps.length + plan.untrusted.length > 0) process.exitCode = 1;
 }
 
 export async function exportFile({ json = false }: OutputOptions): Promise<void> {
@@ -89,29 +89,23 @@ function changeOf({ steps }: Plan): Change {
   return { except: confinements.map(({ call }) => (call.request as RequestOf<"POST /v1/members/confine">).peer) };
 }
 
-/** Describes a plan, as JSON and as text. The text starts with `lines`, and goes on with the unaccepted hosts and the settings that wait. */
-function reportOf(
-  { steps, waiting, unaccepted, warnings }: Plan,
-  connections: Effect | null,
-  lines: readonly string[],
-) {
+/** Describes a plan, as JSON and as text. The text starts with `lines`, and goes on with the untrusted hosts and the settings that wait. */
+function reportOf({ steps, waiting, untrusted, warnings }: Plan, connections: Effect | null, lines: readonly string[]) {
   const waits = waiting.length === 0 ? [] : ["Waiting:", ...waiting.map(({ text }) => `  ${text}`)];
-  const text = [...lines, ...unaccepted.flatMap(unacceptedText), ...waits]
-    .map((line) => escapeControls(line))
-    .join("\n");
-  return { result: { ...planJson({ changes: steps, connections }), waiting, unaccepted, warnings }, text };
+  const text = [...lines, ...untrusted.flatMap(untrustedText), ...waits].map((line) => escapeControls(line)).join("\n");
+  return { result: { ...planJson({ changes: steps, connections }), waiting, untrusted, warnings }, text };
 }
 
 function noteWarnings({ warnings }: Pick<Plan, "warnings">, options: Options): void {
   if (!options.json) for (const warning of warnings) note(escapeControls(`weave: warning: ${warning}`));
 }
 
-function unacceptedText({ name, key, withheld }: UnacceptedHost): readonly string[] {
+function untrustedText({ name, key, withheld }: UntrustedHost): readonly string[] {
   return [
-    `! ${name}: nobody has accepted the key of this host`,
+    `! ${name}: nobody has trusted the key of this host`,
     ...withheld.map((setting) => `    withheld: ${setting}`),
     `  If ${name} in weave host ls is not your machine, remove it with weave host rm ${name}.`,
-    `  If it is, run weave apply with --accept ${name}, or add this line to the host in the file:`,
+    `  If it is, run weave apply with --trust ${name}, or add this line to the host in the file:`,
     `    key: ${key}`,
   ];
 }

@@ -27,7 +27,7 @@ export function discoverySteps(planning: HostPlanning, { discovery }: HostSettin
 }
 
 /**
- * Plans the approvals of one network. A name in the file gains an approval only if its key is accepted. An approval
+ * Plans the approvals of one network. A name in the file gains an approval only if its key is trusted. An approval
  * that the file lacks is revoked, even without `--prune`.
  * @param approved the keys that are approved now
  */
@@ -53,7 +53,7 @@ function approvalSteps(planning: HostPlanning, network: string, approved: readon
     if (identity.member === undefined) return waits(other, identity.reason);
     if (approved.includes(identity.member.key)) return [];
     const again = `Then run weave apply on ${name} again`;
-    if (!identity.isAccepted) return waits(null, `an admin accepts ${other}: weave apply --accept ${other}. ${again}`);
+    if (!identity.isTrusted) return waits(null, `an admin trusts ${other}: weave apply --trust ${other}. ${again}`);
     if (usableNetworks(identity.member)?.includes(network) === false)
       return waits(null, `${other} may use the network ${network}. ${again}`);
     const risk = identity.member.networks === null ? "" : ", which lets this confined host configure the proxy";

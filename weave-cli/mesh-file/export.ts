@@ -1,7 +1,7 @@
 /**
  * Writes the mesh's present settings as a mesh file. What a host reports about itself is only a claim, and applying the
  * file would approve everything in it. So a setting that needs an approval is written only if an admin has approved it
- * (features/mesh-file/README.md#accepted-keys-and-exports). Pure.
+ * (features/mesh-file/README.md#trusted-keys-and-exports). Pure.
  */
 import { Document, isMap, isPair, isScalar, visit } from "yaml";
 import type { MemberView } from "../../api/members.ts";
@@ -194,7 +194,7 @@ class HostExport {
     if (parsed === undefined) return this.#leaveOut(setting, "the ports are not valid");
     if (host !== null && target === undefined) return this.#leaveOut(setting, "its container's host is unknown");
     // Leave out a published port whose container's host was removed. Another host may have taken that name since, and
-    // applying the file would accept the new host's key.
+    // applying the file would trust the new host's key.
     if (target?.state === "ejected") return this.#leaveOut(setting, `its container's host ${target.name} was removed`);
     if (!this.#mayUse(network, setting)) return undefined;
     const id = idOf({ network, name, ports: parsed.ports });

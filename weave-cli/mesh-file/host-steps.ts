@@ -194,7 +194,7 @@ function portSteps(planning: HostPlanning, { published }: HostSettings): Planned
       (present) =>
         portText(present, undefined) === portText(request, undefined) &&
         // If the target's name has passed to a new host, the port keeps forwarding to the former host until an admin
-        // accepts the new host's key.
+        // trusts the new host's key.
         (present.host === target.key ||
           (target.wait && sameName(memberWith(mesh, present.host)?.name ?? "", port.host ?? ""))),
     );
@@ -229,7 +229,7 @@ function targetOf(planning: HostPlanning, { host }: Port, setting: string): { ke
   const identity = identityOf(file, mesh, host);
   if (identity.member === undefined)
     return { wait: { waitsFor: host, text: `${name}: ${setting} waits until ${identity.reason}` } };
-  if (identity.isAccepted) return { key: identity.member.key };
-  const text = `${name}: ${setting} waits until an admin accepts ${host}: weave apply --accept ${host}. Then run weave apply on ${name} again`;
+  if (identity.isTrusted) return { key: identity.member.key };
+  const text = `${name}: ${setting} waits until an admin trusts ${host}: weave apply --trust ${host}. Then run weave apply on ${name} again`;
   return { key: identity.member.key, wait: { waitsFor: null, text } };
 }

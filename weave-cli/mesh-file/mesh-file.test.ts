@@ -52,15 +52,15 @@ const mesh: Mesh = {
   policies: [],
   grants: [],
   confinements: [],
-  accepted: [],
+  trusted: [],
   others: new Map(),
   members: [member(home, "home", "admin"), member(vps, "vps", "member", ["weave"]), member(gone, "vps", "ejected")],
 };
 
-function plan(text: string, changes: Partial<Mesh> = {}, prune = false, accept: readonly string[] = []) {
+function plan(text: string, changes: Partial<Mesh> = {}, prune = false, trust: readonly string[] = []) {
   const planning = { file: readMeshFile("f", text), mesh: { ...mesh, ...changes }, prune };
   checkFile(planning.file, planning.mesh, prune);
-  const planned = planOf(planning, accept);
+  const planned = planOf(planning, trust);
   return { ...planned, lines: planned.steps.map(({ action, setting }) => `${action} ${setting}`) };
 }
 
@@ -136,36 +136,36 @@ describe("a grant", () => {
   test.each([
     ["no key", file(), []],
     ["the key of the removed host", file(gone), []],
-    ["an acceptance of the removed host", file(), [{ key: gone, name: "vps" }]],
-    ["an acceptance that a policy has implied", file(), [{ key: vps, name: "vps", implied: true }]],
-    ["an acceptance under another name", file(), [{ key: vps, name: "friend" }]],
-  ])("is withheld with %s", (_, text, accepted) => {
-    expect(plan(text, { accepted })).toMatchObject({ steps: [], unaccepted: [{ name: "vps", key: vps }] });
+    ["a trusted key of the removed host", file(), [{ key: gone, name: "vps" }]],
+    ["a trusted key that a policy has implied", file(), [{ key: vps, name: "vps", implied: true }]],
+    ["a trusted key under another name", file(), [{ key: vps, name: "friend" }]],
+  ])("is withheld with %s", (_, text, trusted) => {
+    expect(plan(text, { trusted })).toMatchObject({ steps: [], untrusted: [{ name: "vps", key: vps }] });
   });
 
-  test("is given with the key in the file, an acceptance, or the flag", () => {
+  test("is given with the key in the file, a trusted key, or the flag", () => {
     expect(plan(file(vps)).lines).toEqual(granted);
-    expect(plan(file(gone), { accepted: [{ key: vps, name: "vps" }] }).lines).toEqual(granted);
+    expect(plan(file(gone), { trusted: [{ key: vps, name: "vps" }] }).lines).toEqual(granted);
     for (const flag of ["vps", vps])
-      expect(plan(file(), {}, false, [flag]).lines).toEqual([`add acceptance of the key ${vps}`, ...granted]);
+      expect(plan(file(), {}, false, [flag]).lines).toEqual([`add trusted key ${vps}`, ...granted]);
     expect(() => plan(file(), {}, false, [gone])).toThrow("no member has this key");
   });
 
-  test("stays with an admin that was accepted, when another host has become the admin", () => {
-    expect(plan("hosts: { home: {} }", {}, false, ["home"]).lines).toEqual([`add acceptance of the key ${home}`]);
-    const accepted = [{ key: home, name: "home" }];
-    expect(plan("hosts: { home: {} }", { accepted }, false, ["home"]).lines).toEqual([]);
+  test("stays with an admin that was trusted, when another host has become the admin", () => {
+    expect(plan("hosts: { home: {} }", {}, false, ["home"]).lines).toEqual([`add trusted key ${home}`]);
+    const trusted = [{ key: home, name: "home" }];
+    expect(plan("hosts: { home: {} }", { trusted }, false, ["home"]).lines).toEqual([]);
   });
 
-  test("of visitors waits for the key of the container's host, and a policy's host is reported as not accepted", () => {
+  test("of visitors waits for the key of the container's host, and a policy's host is reported as not trusted", () => {
     const text = `hosts: { vps: {}, home: { publish: [{ ports: 80, container: web, host: vps, masquerade: true }] } }\n${allowing("vps")}`;
     expect(plan(text)).toMatchObject({
       lines: ["add policy default/db"],
-      unaccepted: [{ name: "vps", withheld: ["access by the policy at f:3"] }],
+      untrusted: [{ name: "vps", withheld: ["access by the policy at f:3"] }],
     });
-    expect(plan(text, { accepted: [{ key: vps, name: "vps" }] })).toMatchObject({
+    expect(plan(text, { trusted: [{ key: vps, name: "vps" }] })).toMatchObject({
       steps: { length: 2 },
-      unaccepted: [],
+      untrusted: [],
       warnings: [],
     });
   });
@@ -174,12 +174,12 @@ describe("a grant", () => {
     const text = allowing("vps, nas");
     expect(plan(text)).toMatchObject({
       steps: [{ call: { request: { approveHosts: false } } }],
-      unaccepted: [{ name: "vps", key: vps, withheld: ["access by the policy at f:2"] }],
+      untrusted: [{ name: "vps", key: vps, withheld: ["access by the policy at f:2"] }],
     });
-    expect(plan(text, {}, false, ["vps"]).unaccepted).toEqual([]);
+    expect(plan(text, {}, false, ["vps"]).untrusted).toEqual([]);
     for (const flags of [[], ["vps"]])
       expect(plan(`hosts: { vps: { key: ${vps} } }\n${text}`, {}, false, flags).lines).toEqual([
-        `add acceptance of the key ${vps}`,
+        `add trusted key ${vps}`,
         "add policy default/db",
       ]);
   });
@@ -188,7 +188,7 @@ describe("a grant", () => {
     const policies = readMeshFile("f", allowing("vps")).policies.map(({ id, content }) => ({ id, content, by: home }));
     const present = { ...mesh, policies, others: new Map([[vps, nothing]]) };
     expect(exportOf(present).text).not.toContain(vps);
-    expect(exportOf({ ...present, accepted: [{ key: vps, name: "vps", implied: true }] }).text).toContain(vps);
+    expect(exportOf({ ...present, trusted: [{ key: vps, name: "vps", implied: true }] }).text).toContain(vps);
   });
 });
 
@@ -198,10 +198,10 @@ describe("discovery", () => {
   const serving = (...approved: string[]) => ({ own: { ...nothing, discovery: [{ network: "weave", approved }] } });
   const approval = "approval of vps for discovery on weave";
 
-  test("approves a host by its key, and only if that key is accepted", () => {
+  test("approves a host by its key, and only if that key is trusted", () => {
     expect(plan(file())).toMatchObject({
       lines: ["add discovery on weave"],
-      waiting: [{ text: expect.stringContaining("weave apply --accept vps") }],
+      waiting: [{ text: expect.stringContaining("weave apply --trust vps") }],
     });
     expect(plan(file(vps)).steps.map(({ call }) => call.request)).toEqual([
       { network: "weave" },
@@ -277,7 +277,7 @@ test("a host's answer puts no grant into an export", () => {
   const others = new Map([[vps, claimed]]);
   const { text, leftOut } = exportOf({ ...mesh, others });
   expect(leftOut).toHaveLength(7);
-  expect(plan(text, { others })).toMatchObject({ steps: [], unaccepted: [] });
+  expect(plan(text, { others })).toMatchObject({ steps: [], untrusted: [] });
 });
 
 describe("a network's allowlist", () => {

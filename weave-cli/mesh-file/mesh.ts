@@ -1,6 +1,6 @@
 /**
  * The present state of the mesh as one host sees it, and which member a name in a mesh file means
- * (features/mesh-file/README.md#accepted-keys-and-exports). Pure.
+ * (features/mesh-file/README.md#trusted-keys-and-exports). Pure.
  */
 import type { MemberView } from "../../api/members.ts";
 import type { HostSettings, SettingsView } from "../../api/mesh-file.ts";
@@ -35,19 +35,19 @@ export function hostIn(file: ReadFile, name: string): readonly [name: string, ho
 }
 
 export type Identity =
-  | { readonly member: MemberView; readonly isAccepted: boolean }
+  | { readonly member: MemberView; readonly isTrusted: boolean }
   /** `reason` completes the sentence "waits until ...". */
   | { readonly member: undefined; readonly reason: string };
 
 /**
  * Finds the member that a host name in the file refers to. Any invited host can take a free name, so a name alone
- * proves nothing. A member counts as accepted if the file has its key, if `--accept` has stored its key, or if it is an
+ * proves nothing. A member counts as trusted if the file has its key, if `--trust` has stored its key, or if it is an
  * admin, which only the recovery phrase can make it.
  */
 export function identityOf(file: ReadFile, mesh: Mesh, name: string): Identity {
   const key = hostIn(file, name)?.[1].key;
   const withKey = activeMembers(mesh).find((member) => member.key === key);
-  if (withKey !== undefined && sameName(withKey.name, name)) return { member: withKey, isAccepted: true };
+  if (withKey !== undefined && sameName(withKey.name, name)) return { member: withKey, isTrusted: true };
   if (withKey !== undefined)
     return {
       member: undefined,
@@ -57,18 +57,18 @@ export function identityOf(file: ReadFile, mesh: Mesh, name: string): Identity {
   if (member === undefined) return { member, reason: `a host joins as ${name}` };
   if (namesakes.length > 0)
     return { member: undefined, reason: `only one host is called ${name}. Run weave host rename, or give its key` };
-  return { member, isAccepted: hasAcceptance(mesh, member) || member.state === "admin" };
+  return { member, isTrusted: hasTrustedKey(mesh, member) || member.state === "admin" };
 }
 
-/** Whether `weave apply --accept` has stored the member's key with its present name. */
-export function hasAcceptance(mesh: Mesh, { key, name }: MemberView): boolean {
-  return mesh.accepted.some((accepted) => accepted.key === key && sameName(accepted.name, name) && !accepted.implied);
+/** Whether `weave apply --trust` has stored the member's key with its present name. */
+export function hasTrustedKey(mesh: Mesh, { key, name }: MemberView): boolean {
+  return mesh.trusted.some((entry) => entry.key === key && sameName(entry.name, name) && !entry.implied);
 }
 
 /** Whether the member needs an approval before policies give access to its name. */
 export function lacksApproval(mesh: Mesh, { key, name, state, cluster }: MemberView): boolean {
-  const isAccepted = mesh.accepted.some((accepted) => accepted.key === key && sameName(accepted.name, name));
-  return !isAccepted && state !== "admin" && cluster === null;
+  const isTrusted = mesh.trusted.some((entry) => entry.key === key && sameName(entry.name, name));
+  return !isTrusted && state !== "admin" && cluster === null;
 }
 
 /** Returns the host names to which a stored policy, or one in a file, gives access. */

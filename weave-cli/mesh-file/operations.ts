@@ -25,8 +25,8 @@ export type Client = Pick<WeaveClient, "call">;
 
 export interface ApplyOptions {
   readonly prune?: boolean;
-  /** The names or public keys of the hosts that `--accept` names. */
-  readonly accept?: readonly string[];
+  /** The names or public keys of the hosts that `--trust` names. */
+  readonly trust?: readonly string[];
   readonly allowOutdated?: boolean;
 }
 
@@ -55,16 +55,16 @@ async function readMesh(client: Client, others?: Mesh["others"]): Promise<Mesh> 
 
 /**
  * Plans the steps, but runs none. `outdated` has the sentences of `checkOutdated`.
- * @throws MESH_FILE_INVALID, HOST_NOT_ACCEPTED, HOSTS_OUTDATED, and the errors of `readMesh`
+ * @throws MESH_FILE_INVALID, HOST_NOT_TRUSTED, HOSTS_OUTDATED, and the errors of `readMesh`
  */
 export async function diffFile(
   client: Client,
   file: ReadFile,
-  { prune = false, accept = [], allowOutdated = false }: ApplyOptions,
+  { prune = false, trust = [], allowOutdated = false }: ApplyOptions,
 ): Promise<Plan & { readonly outdated: readonly string[] }> {
   const mesh = await readMesh(client);
   checkFile(file, mesh, prune);
-  const plan = planOf({ file, mesh, prune }, accept);
+  const plan = planOf({ file, mesh, prune }, trust);
   return { ...plan, outdated: checkOutdated(needsOf(file, plan), mesh.members, allowOutdated) };
 }
 
@@ -78,13 +78,13 @@ export async function diffFile(
 export async function applyFile(
   client: Client,
   file: ReadFile,
-  { prune = false, accept = [], allowOutdated = false }: ApplyOptions,
+  { prune = false, trust = [], allowOutdated = false }: ApplyOptions,
   done: (step: Step) => void = () => {},
   begin: (steps: readonly Step[], outdated: readonly string[]) => Promise<void> = async () => {},
 ): Promise<Plan> {
   let mesh = await readMesh(client);
   checkFile(file, mesh, prune);
-  let plan = planOf({ file, mesh, prune }, accept);
+  let plan = planOf({ file, mesh, prune }, trust);
   await begin(plan.steps, checkOutdated(needsOf(file, plan), mesh.members, allowOutdated));
   const ran: Step[] = [];
   const warnings: string[] = [];
@@ -101,8 +101,8 @@ export async function applyFile(
       done(step);
     }
     mesh = await readMesh(client, mesh.others);
-    // Plan again without `--accept`. The keys are stored now, and a host that has since taken one of the names must not
-    // be accepted too.
+    // Plan again without `--trust`. The keys are stored now, and a host that has since taken one of the names must not
+    // be trusted too.
     plan = planOf({ file, mesh, prune }, []);
   }
   return { ...plan, steps: ran, warnings: [...new Set([...warnings, ...plan.warnings])] };

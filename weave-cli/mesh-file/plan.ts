@@ -13,7 +13,7 @@ import { grantSteps } from "./grant-steps.ts";
 import { type HostPlanning, hostSteps } from "./host-steps.ts";
 import {
   activeMembers,
-  hasAcceptance,
+  hasTrustedKey,
   hostIn,
   identityOf,
   isOnAdmin,
@@ -26,67 +26,66 @@ import type { ReadFile } from "./read.ts";
 import { networkSteps, policySteps } from "./shared-steps.ts";
 import { isStep, type Planning, phases, type Step, type Wait } from "./step.ts";
 
-export interface UnacceptedHost {
+export interface UntrustedHost {
   readonly name: string;
   readonly key: string;
-  /** The grants that the host does not get until its key is accepted. */
+  /** The grants that the host does not get until its key is trusted. */
   readonly withheld: readonly string[];
 }
 
 export interface Plan {
   readonly steps: readonly Step[];
   readonly waiting: readonly Wait[];
-  readonly unaccepted: readonly UnacceptedHost[];
+  readonly untrusted: readonly UntrustedHost[];
   readonly warnings: readonly string[];
 }
 
 /**
  * Plans what this host must do to apply the mesh file.
- * @param accept the names or public keys from `--accept`
- * @throws HOST_NOT_ACCEPTED if an item of `accept` is not a member that the file names
+ * @param trust the names or public keys from `--trust`
+ * @throws HOST_NOT_TRUSTED if an item of `trust` is not a member that the file names
  */
-export function planOf(given: Planning, accept: readonly string[]): Plan {
-  const requested = acceptanceSteps(given, [...accept, ...keysToStore(given)]);
-  const acceptances = [...new Map(requested.map((acceptance) => [acceptance.accepted.key, acceptance])).values()];
-  const accepted = [...given.mesh.accepted, ...acceptances.map(({ accepted }) => accepted)];
-  const planning = { ...given, mesh: { ...given.mesh, accepted } };
-  const { items, unaccepted } = isOnAdmin(given.mesh)
+export function planOf(given: Planning, trust: readonly string[]): Plan {
+  const requested = trustSteps(given, [...trust, ...keysToStore(given)]);
+  const additions = [...new Map(requested.map((addition) => [addition.trusted.key, addition])).values()];
+  const trusted = [...given.mesh.trusted, ...additions.map(({ trusted }) => trusted)];
+  const planning = { ...given, mesh: { ...given.mesh, trusted } };
+  const { items, untrusted } = isOnAdmin(given.mesh)
     ? adminsPart(planning)
-    : { items: missingGrants(planning), unaccepted: [] };
-  const all = [...acceptances.map(({ step }) => step), ...items, ...ownPart(planning)];
+    : { items: missingGrants(planning), untrusted: [] };
+  const all = [...additions.map(({ step }) => step), ...items, ...ownPart(planning)];
   return {
     steps: all.filter(isStep).toSorted((a, b) => phases.indexOf(a.phase) - phases.indexOf(b.phase)),
     waiting: all.flatMap((item) => (isStep(item) ? [] : item)),
-    unaccepted,
+    untrusted,
     warnings: warningsOf(planning),
   };
 }
 
-function acceptanceSteps({ file, mesh }: Planning, accept: readonly string[]) {
+function trustSteps({ file, mesh }: Planning, trust: readonly string[]) {
   const named = namedHosts(file);
-  return [...new Set(accept)].flatMap((text) => {
-    const refuse = (reason: string) =>
-      cliError("HOST_NOT_ACCEPTED", `cannot accept ${text}: ${reason}`, { hosts: text });
-    if (!isOnAdmin(mesh)) throw refuse("this host is not an admin. Use --accept on an admin");
+  return [...new Set(trust)].flatMap((text) => {
+    const refuse = (reason: string) => cliError("HOST_NOT_TRUSTED", `cannot trust ${text}: ${reason}`, { hosts: text });
+    if (!isOnAdmin(mesh)) throw refuse("this host is not an admin. Use --trust on an admin");
     const name = activeMembers(mesh).find(({ key }) => key === text)?.name ?? text;
     if (name === text && /^[0-9a-f]{64}$/.test(text)) throw refuse("no member has this key");
     if (!named.some((namedHost) => sameName(namedHost, name))) throw refuse(`the file does not name a host ${name}`);
     const identity = identityOf(file, mesh, name);
     if (identity.member === undefined) throw refuse(`wait until ${identity.reason}`);
     if (name !== text && identity.member.key !== text) throw refuse(`the file has another key for ${name}`);
-    // Store the acceptance even for an admin, or a host whose key is in the file. The host may stop being an admin,
+    // Store the key even for an admin, or a host whose key is in the file. The host may stop being an admin,
     // and the key may be deleted from the file.
-    if (hasAcceptance(mesh, identity.member)) return [];
-    const accepted = { key: identity.member.key, name: identity.member.name };
+    if (hasTrustedKey(mesh, identity.member)) return [];
+    const trusted = { key: identity.member.key, name: identity.member.name };
     const step: Step = {
       phase: "close",
       action: "add",
       host: name,
-      setting: `acceptance of the key ${accepted.key}`,
+      setting: `trusted key ${trusted.key}`,
       path: ["hosts", name],
-      call: call("PUT /v1/settings/accepted", accepted),
+      call: call("PUT /v1/settings/trusted", trusted),
     };
-    return { accepted, step };
+    return { trusted, step };
   });
 }
 
@@ -133,27 +132,27 @@ function adminsPart(planning: Planning) {
     }
     const forHost = { ...planning, name, host, member: identity.member };
     const grants = grantSteps(forHost);
-    const withheld = grants.filter(isStep).filter(({ phase }) => !identity.isAccepted && phase === "open");
+    const withheld = grants.filter(isStep).filter(({ phase }) => !identity.isTrusted && phase === "open");
     withheldByName.set(name, withheld);
-    // Keep the steps that only take access away. They are safe even if the host's key is not accepted.
+    // Keep the steps that only take access away. They are safe even if the host's key is not trusted.
     pushAll(
       items,
       grants.filter((item) => !isStep(item) || !withheld.includes(item)),
     );
     if (identity.member.key !== mesh.self) pushAll(items, [...waitForHost(forHost), ...waitForLimit(forHost)]);
   }
-  const trusted = file.policies.map(namesTrustedBy);
-  const unaccepted = namedHosts(file).flatMap((name): readonly UnacceptedHost[] => {
+  const namesByPolicy = file.policies.map(namesTrustedBy);
+  const untrusted = namedHosts(file).flatMap((name): readonly UntrustedHost[] => {
     const identity = identityOf(file, mesh, name);
-    if (identity.member === undefined || identity.isAccepted) return [];
+    if (identity.member === undefined || identity.isTrusted) return [];
     const withheld = (withheldByName.get(name) ?? []).map(({ setting }) => setting);
     if (lacksApproval(mesh, identity.member))
-      for (const [at, names] of trusted.entries())
+      for (const [at, names] of namesByPolicy.entries())
         if (names.includes(identity.member.name))
           withheld.push(`access by the policy at ${file.placeOf(["policies", at])}`);
     return withheld.length > 0 ? [{ name, key: identity.member.key, withheld }] : [];
   });
-  return { items, unaccepted };
+  return { items, untrusted };
 }
 
 function waitForHost(planning: HostPlanning): readonly Wait[] {
@@ -186,7 +185,7 @@ function warningsOf(planning: Planning): readonly string[] {
       : [`the file has no host ${memberWith(mesh, mesh.self)?.name}, so nothing in it is for this host`];
   const outdated = Object.entries(file.hosts).flatMap(([name, { key }]) => {
     const identity = identityOf(file, mesh, name);
-    if (key === undefined || identity.member === undefined || identity.member.key === key || !identity.isAccepted)
+    if (key === undefined || identity.member === undefined || identity.member.key === key || !identity.isTrusted)
       return [];
     return `${file.placeOf(["hosts", name, "key"])}: ${name} has a new key. Write it there: ${identity.member.key}`;
   });
@@ -209,7 +208,7 @@ function keysToStore({ file, mesh }: Planning): readonly string[] {
   if (!isOnAdmin(mesh)) return [];
   return file.policies.flatMap(namesTrustedBy).flatMap((name) => {
     const identity = identityOf(file, mesh, name);
-    return identity.member && identity.isAccepted && lacksApproval(mesh, identity.member) ? identity.member.key : [];
+    return identity.member && identity.isTrusted && lacksApproval(mesh, identity.member) ? identity.member.key : [];
   });
 }
 

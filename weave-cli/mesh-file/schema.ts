@@ -139,7 +139,7 @@ const Host = fields({
   key: v.optional(
     about(
       v.pipe(v.string(keyWanted), v.regex(/^[0-9a-f]{64}$/, keyWanted)),
-      "The host's public key. Without it the host gets its grants only after weave apply --accept HOST.",
+      "The host's public key. Without it the host gets its grants only after weave apply --trust HOST.",
     ),
   ),
   confinement: v.optional(

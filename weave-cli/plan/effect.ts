@@ -24,7 +24,7 @@ export const recordsTimeoutMs = 300_000;
  */
 const headStartMs = 1_000;
 /**
- * These operations change no verdict: those on discovery, accepted keys and networks that nobody uses, and new DNS
+ * These operations change no verdict: those on discovery, trusted keys and networks that nobody uses, and new DNS
  * names. A removed name is not among them, so that the plan reports it as unchecked: clients may still use it.
  */
 const withoutEffect = /^(\w+ \/v1\/(discovery|settings|networks)|(POST|PUT) \/v1\/names)(\/|$)/;

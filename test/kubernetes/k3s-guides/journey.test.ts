@@ -158,7 +158,7 @@ test("a home and two clouds form a mesh, and apply one file", long, async () => 
     await type("house# weave invite", `${host}# ufw allow 6783`, `${host}# weave join TOKEN`);
   for (const host of hosts) await write(host, "mesh.yaml", meshFile);
   await type(
-    "house# weave apply mesh.yaml --accept server --accept cloud1 --accept cloud2",
+    "house# weave apply mesh.yaml --trust server --trust cloud1 --trust cloud2",
     ...["server", "cloud1", "cloud2"].map((host) => `${host}# weave apply mesh.yaml`),
   );
 });
@@ -228,7 +228,7 @@ test("a new server gets the port from the file, and a new cluster the old one's 
   await type("house# weave host rm server");
   await addServer();
   await write("server", "mesh.yaml", await on("house", "cat mesh.yaml"));
-  await type("house# weave apply mesh.yaml --accept server", "server# weave apply mesh.yaml");
+  await type("house# weave apply mesh.yaml --trust server", "server# weave apply mesh.yaml");
   await addCluster("--replace");
   await startJob("server");
   await expectEverything();

@@ -207,7 +207,7 @@ test("after apply the mesh is as the file says, and its export changes nothing",
 
 test("--prune ends an exposure whose network the admin has already taken from the host and removed", async () => {
   const apply = (host: string, text: string) =>
-    applyFile(lab.client(host), readMeshFile("file", text), { prune: true, accept: host === admin ? ["h2"] : [] });
+    applyFile(lab.client(host), readMeshFile("file", text), { prune: true, trust: host === admin ? ["h2"] : [] });
   const exposed = async () =>
     (await lab.client("h2").call("GET /v1/settings")).own.exposed.map(({ network }) => network);
   const before = "{ networks: { old: {} }, hosts: { h2: { confinement: none, expose: { old: {} } } } }";

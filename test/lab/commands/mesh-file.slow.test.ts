@@ -116,7 +116,7 @@ test("an export has no setting that a host has only claimed, and no part of a si
   expect(incomplete).toMatchObject({ status: 6, stdout: "", stderr: expect.stringContaining(`answer from ${vps}.`) });
 });
 
-test("a new server gets nothing until the admin accepts it, and then every service answers again", async () => {
+test("a new server gets nothing until the admin trusts it, and then every service answers again", async () => {
   await weave(home, `host rm ${vps}`);
   const { token } = await lab.client(home).call("POST /v1/members/invitations", {});
   await weave(vps, `join --name ${vps} ${token}`);
@@ -126,13 +126,13 @@ test("a new server gets nothing until the admin accepts it, and then every servi
   expect(early).toContain(`approval to publish 80/tcp of h1c1 waits for weave apply on ${home}`);
 
   const refused = await attempt(home, `apply ${file()}`);
-  expect(refused).toMatchObject({ status: 5, stdout: expect.stringContaining(`! ${vps}: nobody has accepted`) });
+  expect(refused).toMatchObject({ status: 5, stdout: expect.stringContaining(`! ${vps}: nobody has trusted`) });
   expect(refused.stdout).toContain(`~ ${vps}: confinement [weave]\n    confinement: none -> [weave]\n`);
   expect((await lab.client(home).call("GET /v1/published")).approvals).toEqual([]);
   expect((await attempt(home, `diff ${file()}`)).status).toBe(1);
 
-  const accepted = await attempt(home, `apply ${file()} --accept ${vps}`);
-  expect(accepted).toMatchObject({ status: 0, stderr: expect.stringContaining(`${vps} has a new key`) });
+  const trusted = await attempt(home, `apply ${file()} --trust ${vps}`);
+  expect(trusted).toMatchObject({ status: 0, stderr: expect.stringContaining(`${vps} has a new key`) });
   await expectServices();
   await expectNoDifference();
 });
@@ -158,11 +158,11 @@ test("apply prints the warnings of the single commands", async () => {
   const policy = networkPolicy("shop/typo", selecting("nothing"));
   const hosts = { [office]: { routes: { [siteNetwork]: { names: { h1c1: machine } } } } };
   writeFileSync(pathOf("other.yaml"), JSON.stringify({ hosts, policies: [policy] }));
-  const { status, stdout, stderr } = await attempt(home, `apply ${pathOf("other.yaml")} --accept ${office}`);
+  const { status, stdout, stderr } = await attempt(home, `apply ${pathOf("other.yaml")} --trust ${office}`);
   expect(status, stdout + stderr).toBe(0);
   expect(stderr).toContain("warning: the policy shop/typo selects no container");
   expect(stderr).toMatch(/warning: the name h1c1\S* no longer leads to the container/);
-  await weave(home, `apply --prune ${file()} --accept ${home}`);
+  await weave(home, `apply --prune ${file()} --trust ${home}`);
   await expectNoDifference([office]);
 });
 
@@ -177,7 +177,7 @@ test("--prune removes the network that a user has created, and leaves that of a 
   expect(await names()).toEqual(["weave", "shop_back"]);
 });
 
-test("a new admin inherits the grants and the accepted keys", async () => {
+test("a new admin inherits the grants and the trusted keys", async () => {
   const { fingerprint } = await lab.client(office).call("POST /v1/members/recovery-key");
   await Promise.all([home, vps].map((host) => lab.client(host).call("PUT /v1/members/recovery-key", { fingerprint })));
   await expectNoDifference([office]);

@@ -111,7 +111,7 @@ test("the admin refuses what older hosts cannot enforce, names them, and changes
     `policy apply --dry-run ${await fileOf(closeDatabases)}`,
     `diff ${await lab.file("mesh.json", JSON.stringify(mesh))}`,
     `apply ${await lab.file("mesh.json", JSON.stringify(mesh))}`,
-    `apply --accept h3 ${await lab.file("confining.json", JSON.stringify(confining))}`,
+    `apply --trust h3 ${await lab.file("confining.json", JSON.stringify(confining))}`,
     `host confine h3 weave ${networkOfNewTerm}`,
     `invite --network ${networkOfNewTerm}`,
   ]) {

@@ -239,7 +239,7 @@ const largestOfAdmins: readonly Case[] = [
   ["publish/KEY/NAME", "ports", [{}], "weave/db/1-65535/tcp"],
   ["route-use/KEY/NAME", "addresses", [{}], "0.0.0.0/0"],
   ["name/KEY/NAME", "names", [{}], ":.apps"],
-  ["accepted/KEY/NAME", "fields", [{ implied: true }], "h"],
+  ["trusted/KEY/NAME", "fields", [{ implied: true }], "h"],
   ["reserved-name/NAME", "fields", [{}], "h"],
   ["node-role/KEY", "fields", [{ cluster: "c", id: hex(1, 16) }]],
 ];
