@@ -347,7 +347,7 @@ spec:
         - name: controller
           image: weave:latest
           imagePullPolicy: IfNotPresent
-          command: [weave, kube-controller, --reclaim-after=300]
+          command: [weave, kube-controller, --reclaim-after=5m]
           args:
             - --routers=app.kubernetes.io/name=weave
           securityContext:

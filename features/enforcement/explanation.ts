@@ -39,7 +39,7 @@ export function explain(outcome: HostOutcome | undefined, circumstances: Circums
   if (cause === "silent")
     return pending("silent", "does not answer", `Run weave status on ${name}, and weave launch if its router is down.`);
   if (cause === undefined)
-    return pending("busy", `is still working${details}`, `Run weave status --ready --wait 60 on ${name}.`);
+    return pending("busy", `is still working${details}`, `Run weave status --ready --wait 60s on ${name}.`);
   // A host with the previous recovery key may still take this host for an admin, and yet refuse its new records.
   if (hasNewKey && (isOtherKeySeen || (isAdmin && cause === "not-admin"))) {
     const remedy = `Run weave recover --accept FINGERPRINT on ${name}, with the fingerprint from weave host ls --json on this host.`;

@@ -4,6 +4,7 @@ import { WeaveClient } from "../../api/client.ts";
 import { invalidSetting } from "../../api/config-file.ts";
 import { parseIp } from "../../base/ip.ts";
 import type { EventOutput } from "../../base/machine.ts";
+import type { Millis } from "../../base/time.ts";
 import { openLog } from "../../router/process/log.ts";
 import { ApiServer } from "../api-server.ts";
 import { accessOfPod, namespaceOfPod } from "../service-account.ts";
@@ -14,8 +15,8 @@ import { markNodesForUninstall } from "./uninstall.ts";
 export interface KubeControllerOptions {
   readonly server?: string;
   readonly secretFile: string;
-  /** How long a Node must be gone before its router is ejected, in seconds. The text is not parsed yet. */
-  readonly reclaimAfter: string;
+  /** How long a Node must be gone before its router is ejected. */
+  readonly reclaimAfter: Millis;
   readonly routers?: string;
   /** The public addresses of nodes, as `NODE=ADDRESS,...`. */
   readonly sites?: string;
@@ -30,8 +31,6 @@ export interface KubeControllerOptions {
  */
 export async function kubeController(options: KubeControllerOptions): Promise<void> {
   const { server, secretFile, reclaimAfter, routers, sites } = options;
-  if (!/^\d{1,7}$/.test(reclaimAfter))
-    throw invalidSetting("--reclaim-after", `${JSON.stringify(reclaimAfter)} is not a number of seconds`);
   const log = openLog({ file: undefined, level: "info", echo: true });
   const common = {
     server: new ApiServer(accessOfPod(process.env, server)),
@@ -45,7 +44,7 @@ export async function kubeController(options: KubeControllerOptions): Promise<vo
     secret: () => readSecret(secretFile),
     router: new WeaveClient(),
     namespace: namespaceOfPod() ?? "weave",
-    reclaimAfterMs: 1_000 * Number(reclaimAfter),
+    reclaimAfterMs: reclaimAfter,
     routers,
     sites: sites === undefined ? undefined : new Map(sites.split(",").map(parseSite)),
   });

@@ -116,7 +116,7 @@ export class Host {
   }
 
   async ready(): Promise<void> {
-    const isReady = async () => (await this.machine.exec("weave", "status", "--ready", "--wait", "30")).status === 0;
+    const isReady = async () => (await this.machine.exec("weave", "status", "--ready", "--wait", "30s")).status === 0;
     await until(isReady, { what: `${this.name} to be ready`, timeoutMs: patienceMs, everyMs: 1_000 });
   }
 

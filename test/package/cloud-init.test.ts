@@ -108,7 +108,7 @@ test("five machines form one mesh, although the admins' names resolve only later
         .toSorted()
         .join(),
     ).toBe("a admin,b admin,w1 member,w2 member,w3 member");
-    await on(name, "weave status --ready --wait 100; test ! -e /etc/weave/token");
+    await on(name, "weave status --ready --wait 100s; test ! -e /etc/weave/token");
     meshes.add((JSON.parse(await on(name, "weave status --json")) as StatusView).ipam.meshId);
   }
   expect(meshes.size, `order: ${order.join()}`).toBe(1);

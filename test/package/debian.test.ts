@@ -104,11 +104,11 @@ describe("the Debian package", () => {
         said = await machine.ok(...installer, "--version", version);
       }
       await first.ok("weave", "launch");
-      await first.ok("weave", "status", "--ready", "--wait", "60");
+      await first.ok("weave", "status", "--ready", "--wait", "60s");
       ({ token } = JSON.parse(await first.ok("weave", "invite", "--json")) as { token: string });
       await second.ok("weave", "join", "--name=office", token);
       for (const machine of machines) {
-        await machine.ok("weave", "status", "--ready", "--wait", "60");
+        await machine.ok("weave", "status", "--ready", "--wait", "60s");
         await machine.ok("ip", "netns", "add", "app");
         addresses.set(machine.name, (await machine.ok("weave", "attach", "app")).trim());
       }
@@ -140,7 +140,7 @@ describe("the Debian package", () => {
         await othersRemembered(async () => [JSON.parse(await machine.ok("weave", "status", "--json")) as StatusView]);
         expect(await machine.ok(...installer)).toContain(`${next} (was ${version})`);
         expect(await machine.ok(...installer)).toContain(`${next} is installed already`);
-        await machine.ok("weave", "status", "--ready", "--wait", "60");
+        await machine.ok("weave", "status", "--ready", "--wait", "60s");
         const after = await Promise.all(["weave", "weave-datapath"].map(processOf));
         expect(after[0]).not.toBe(before[0]);
         expect(after[1]).toBe(before[1]);
@@ -155,7 +155,7 @@ describe("the Debian package", () => {
       expect(visible).not.toContain(token);
       expect(await second.ok("weave", "stop")).toContain("starts again at boot");
       await second.ok("sh", "-c", "rm -r /run/weave && systemctl start multi-user.target");
-      await second.ok("weave", "status", "--ready", "--wait", "60");
+      await second.ok("weave", "status", "--ready", "--wait", "60s");
       expect(JSON.parse(await second.ok("weave", "status", "--json"))).toMatchObject({ router: { name: "office" } });
       // Containers end with /run/weave.
       await second.ok("weave", "attach", "app");

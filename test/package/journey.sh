@@ -5,14 +5,14 @@ set -eux
 cd /tmp
 
 weave launch
-weave status --ready --wait 60
+weave status --ready --wait 60s
 for container in one two; do ip netns add $container; done
 first=$(weave attach one)
 address=$(weave attach --label app=closed two)
 ip netns exec one ping -c1 -w30 "$address"
 weave expose
 systemctl restart weave
-weave status --ready --wait 60
+weave status --ready --wait 60s
 ping -c1 -w30 "$address"
 cat >policy.yaml <<END
 apiVersion: networking.k8s.io/v1
@@ -22,7 +22,7 @@ spec: { podSelector: { matchLabels: { app: closed } } }
 END
 weave policy apply policy.yaml
 timeout 60 sh -c "while ip netns exec one ping -c1 -w3 $address; do sleep 1; done"
-weave status --ready --wait 60
+weave status --ready --wait 60s
 ip netns exec two ping -c1 -w30 "$first"
 # An older kernel causes warnings.
 weave doctor | tee findings

@@ -74,7 +74,7 @@ describe.runIf(process.arch === "x64")("on the oldest host", { timeout: 10 * min
 
   test("the router runs without libbpf, and the kernel accepts its BPF programs", async () => {
     await host.ok("weave", "launch", "--flood-filter", "xdp");
-    await host.ok("weave", "status", "--ready", "--wait", "60");
+    await host.ok("weave", "status", "--ready", "--wait", "60s");
     expect(await host.ok("ldconfig", "--print-cache")).not.toContain("libbpf.so.1");
     expect(await host.ok("tc", "filter", "show", "dev", "weave", "egress")).toContain("weave_ingress");
     expect((await host.exec("weave", "doctor")).stdout).not.toMatch(/cannot load|refuses a BPF program/);

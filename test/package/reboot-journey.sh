@@ -34,7 +34,7 @@ case $#:${1:-} in
 esac
 # After a boot, the router may not have started yet.
 systemctl is-system-running --wait || true
-weave status --ready --wait 120
+weave status --ready --wait 120s
 expect_page one two
 expect_page two one
 weave doctor | tee /tmp/findings

@@ -73,7 +73,7 @@ describe.for(["apt", "dnf"] as const)("with %s", { timeout: 10 * minute }, (mana
 
   test("install.sh installs a package that runs", async () => {
     expect(await shell(install)).toMatch(new RegExp(`with ${manager}\n.*unattended.*\nInstalled weave ${version}`));
-    await shell("weave launch; weave status --ready --wait 60; ip netns add app; weave attach app >/tmp/address");
+    await shell("weave launch; weave status --ready --wait 60s; ip netns add app; weave attach app >/tmp/address");
   });
 
   test.runIf(manager === "apt")("install.sh waits for another program that uses apt", async () => {
@@ -116,7 +116,7 @@ exit(script.wait())`;
     const before = await processes();
     expect(await attempt(update)).toMatchObject({ status: 0, stdout: expect.not.stringMatching(/^[WE]: /m) });
     expect(await shell(query)).toBe(next);
-    await shell("weave status --ready --wait 60; ping -c1 -w30 $(cat /tmp/address)");
+    await shell("weave status --ready --wait 60s; ping -c1 -w30 $(cat /tmp/address)");
     expect((await processes()).filter((id) => id !== "0" && !before.includes(id))).toHaveLength(2);
   });
 
@@ -144,7 +144,7 @@ exit(script.wait())`;
   });
 
   test("the removal ends the processes", async () => {
-    await shell(`weave status --ready --wait 60; ${remove}`);
+    await shell(`weave status --ready --wait 60s; ${remove}`);
     const left = await shell("ps -eww -o args; ls /usr/libexec /etc/systemd/system/*.wants; docker network ls");
     expect(left).not.toMatch(/(?<!cache\/dnf\/)weave/);
   });

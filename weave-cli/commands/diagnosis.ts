@@ -3,6 +3,7 @@
 import { type Command, Option } from "commander";
 import { diagnoses } from "../doctor/diagnoses.ts";
 import { command, lazily } from "./command.ts";
+import { durationOption } from "./duration-option.ts";
 
 export function addCommands(program: Command): void {
   program.commandsGroup("Status and diagnosis:");
@@ -27,13 +28,16 @@ export function addCommands(program: Command): void {
       ["status connections", "why a host is not connected"],
       ["status multicast", "groups, their listeners and rates"],
       ["status ipam --json", ""],
-      ["status --ready --wait 30", "wait up to 30 s until packets pass, names work and changes are applied"],
+      ["status --ready --wait 30s", "wait up to 30 s until packets pass, names work and changes are applied"],
     ],
   })
     .option("--ready", "only check whether packets pass and names work. Exit status 0: yes; 1: no; 7: no router runs")
-    .option(
-      "--wait <SECONDS>",
-      "wait until the host is ready and the router has applied all changes that it has received",
+    .addOption(
+      durationOption(
+        "--wait",
+        "wait until the host is ready and the router has applied all changes that it has received",
+        { max: "1h" },
+      ),
     )
     .action(lazily(async () => (await import("../status/status.ts")).status));
 

@@ -4,6 +4,7 @@ import type { Command } from "commander";
 import { defaultCniFolders } from "../../api/defaults.ts";
 import { printLines } from "../output.ts";
 import { command, lazily } from "./command.ts";
+import { durationOption } from "./duration-option.ts";
 
 export function addCommands(program: Command): void {
   program.commandsGroup("Installation:");
@@ -19,7 +20,7 @@ export function addCommands(program: Command): void {
   })
     .option("--bin-dir <DIR>", "the runtime's folder for plugins", defaultCniFolders.binDir)
     .option("--conf-dir <DIR>", "the runtime's folder for networks", defaultCniFolders.confDir)
-    .option("--wait <SECONDS>", "how long to wait for the router", "60")
+    .addOption(durationOption("--timeout", "how long to wait for the router", { max: "1h", default: "1m" }))
     .option("--remove", "remove the configuration and the plugins")
     .action(lazily(async () => (await import("../installation/setup-cni.ts")).setupCni));
 
@@ -28,7 +29,7 @@ export function addCommands(program: Command): void {
     summary: "Keep a Kubernetes cluster's nodes in the mesh",
     details:
       "The controller has the router of each Node admitted, and those of deleted Nodes ejected. It acts through the router of its own node. The manifests in deploy/kubernetes run one for the cluster.",
-    examples: [["kube-controller --reclaim-after 60", ""]],
+    examples: [["kube-controller --reclaim-after 1m", ""]],
   })
     .option("--server <URL>", "the API server (default: the pod's)")
     .option(
@@ -36,7 +37,12 @@ export function addCommands(program: Command): void {
       "a token from weave invite --cluster NAME, or at least 32 random characters to found a mesh",
       "/etc/weave-admin/secret",
     )
-    .option("--reclaim-after <SECONDS>", "eject a router SECONDS after its Node object was deleted", "300")
+    .addOption(
+      durationOption("--reclaim-after", "eject a router DURATION after its Node object was deleted", {
+        max: "366d",
+        default: "5m",
+      }),
+    )
     .option("--routers <SELECTOR>", "keep new pods away from nodes whose pod with these labels is not ready")
     .option(
       "--sites <NODE=ADDRESS,...>",

@@ -3,8 +3,12 @@
 import { type Command, Option } from "commander";
 import { defaultInvitation, defaultRange, usesMax } from "../../api/defaults.ts";
 import { allowOutdatedOption, checkingConfinement, command, lazily, repeated } from "./command.ts";
+import { durationOption } from "./duration-option.ts";
 import { addLaunchFlags } from "./launch-flags.ts";
 import { withWaitOptions } from "./wait-options.ts";
+
+/** The limits of `--expires` and `--ephemeral`. */
+const tokenDurations = { min: "1m", max: "366d" };
 
 export function addCommands(program: Command): void {
   program.commandsGroup("Mesh:");
@@ -67,19 +71,23 @@ export function addCommands(program: Command): void {
       repeated,
     )
     .addOption(
-      new Option(
-        "--ephemeral [TIME]",
-        "let a host leave at power-off, and eject one that is gone for TIME; the token then admits another one",
-      ).preset("1h"),
+      durationOption(
+        "--ephemeral",
+        "let a host leave at power-off, and eject one that is gone for DURATION; the token then admits another one",
+        { ...tokenDurations, preset: "1h" },
+      ),
     )
     .option("--cluster <NAME>", "invite the nodes of a Kubernetes cluster, which gets this name in the mesh")
     .option(
       "--replace",
       "with --cluster: cancel the cluster's token, and make one on the same terms; its nodes stay members",
     )
-    .option(
-      "--expires <TIME>",
-      `validity, such as 30m, 12h or 7d (default: ${defaultInvitation.hours}h; for a cluster no end)`,
+    .addOption(
+      durationOption(
+        "--expires",
+        `validity, such as 30m, 12h or 7d (default: ${defaultInvitation.hours}h; for a cluster no end)`,
+        tokenDurations,
+      ),
     )
     .option(
       "--address <HOST:PORT>",
@@ -104,10 +112,15 @@ export function addCommands(program: Command): void {
     ],
   })
     .option("--uses <COUNT>", "number of workers that the token admits", "20")
-    .option("--expires <TIME>", "validity of the token, such as 12h or 90d", "30d")
-    .option(
-      "--ephemeral <TIME>",
-      "let a worker leave at power-off, and eject one that is gone for TIME; the token then admits another one",
+    .addOption(
+      durationOption("--expires", "validity of the token, such as 12h or 90d", { ...tokenDurations, default: "30d" }),
+    )
+    .addOption(
+      durationOption(
+        "--ephemeral",
+        "let a worker leave at power-off, and eject one that is gone for DURATION; the token then admits another one",
+        tokenDurations,
+      ),
     )
     .option(
       "--network <NETWORK>",

@@ -2,6 +2,7 @@
  * `weave setup-cni`: installs the CNI plugins and, once the router is ready, the network's configuration. The
  * configuration must wait, because the kubelet starts pods as soon as it finds that file.
  */
+import type { Millis } from "../../base/time.ts";
 import * as files from "../../host/runtimes/cni-files.ts";
 import { assertRoot } from "../error.ts";
 import { note, print } from "../output.ts";
@@ -11,8 +12,8 @@ export interface SetupCniOptions {
   readonly json?: boolean;
   readonly binDir: string;
   readonly confDir: string;
-  /** How many seconds to wait for the router, as the user typed it. */
-  readonly wait: string;
+  /** How long to wait for the router. */
+  readonly timeout: Millis;
   readonly remove?: boolean;
 }
 
@@ -29,7 +30,7 @@ export async function setupCni(options: SetupCniOptions): Promise<void> {
   const before = files.inodesOfCniFiles(options);
   const executables = files.placePlugins(options);
   const configuration = files.networkFile(options);
-  await assureReady(options.wait, `the plugins are installed, but ${configuration} needs a ready router`);
+  await assureReady(options.timeout, `the plugins are installed, but ${configuration} needs a ready router`);
   const placed = await files.placeNetwork(options);
   const changed = files.inodesOfCniFiles(options) !== before;
   const earlier = files.earlierNetworks(options);

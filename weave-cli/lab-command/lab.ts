@@ -1,6 +1,8 @@
 /** `weave lab ...`: the subcommands, which call the functions of lab/. */
 import { type Command, Option } from "commander";
+import type { Millis } from "../../base/time.ts";
 import { type CommandText, command } from "../commands/command.ts";
+import { durationOption } from "../commands/duration-option.ts";
 import { buildMap, linkText } from "../diagnosis/map.ts";
 import { labDown } from "../lab/down.ts";
 import { labExec } from "../lab/exec.ts";
@@ -42,7 +44,7 @@ interface UpOptions extends NamedOptions {
   readonly underlay: Underlay;
   readonly nat?: string;
   readonly layout?: string;
-  readonly natTimeout: string;
+  readonly natTimeout: Millis;
   readonly open?: boolean;
   readonly flag?: readonly string[];
 }
@@ -111,7 +113,13 @@ function addLife(lab: Command): void {
     )
     .option("--nat <HOST=KIND,...>", natHelp)
     .option("--layout <HOST=KIND,...>", layoutHelp)
-    .option("--nat-timeout <SECONDS>", "how long a NAT keeps an unused mapping", "120")
+    .addOption(
+      durationOption("--nat-timeout", "how long a NAT keeps an unused mapping", {
+        min: "1s",
+        max: "24h",
+        default: "2m",
+      }),
+    )
     .option("--open", "launch the hosts with --open: no invitations, no encryption")
     .option("--flag <FLAG...>", "flags for weave launch, such as --flag=--mtu=1200")
     .action(async (options: UpOptions) => {
@@ -124,7 +132,7 @@ function addLife(lab: Command): void {
         underlay: options.underlay,
         ...(options.nat === undefined ? {} : { nats: parseHostKinds(options.nat, natKinds, "NAT") }),
         ...(options.layout === undefined ? {} : { layouts: parseHostKinds(options.layout, layouts, "layout") }),
-        natTimeoutSeconds: Number(options.natTimeout),
+        natTimeoutSeconds: Math.round(options.natTimeout / 1_000),
         encrypt: options.open !== true,
         ...(options.flag === undefined ? {} : { launchFlags: options.flag }),
         onProgress: say,
@@ -272,7 +280,9 @@ function addLinks(lab: Command): void {
   ];
   for (const [name, summary, example, ruleOf] of effects) {
     const examples = [[`lab ${name} h1 h2 ${example}`, ""]] as const;
-    const text = { usage: `${name} <from> <to> <value>`, summary, details: "VALUE 0 undoes it.", examples };
+    const placeholder = name === "delay" || name === "queue" ? "duration" : "value";
+    const details = `${placeholder.toUpperCase()} 0 undoes it.`;
+    const text = { usage: `${name} <from> <to> <${placeholder}>`, summary, details, examples };
     link(text, (choice, value) => labSetLine(choice, ruleOf(value)));
   }
 }

@@ -1,4 +1,5 @@
 /** Parses percentages, durations and rates as users type them. Errors show the accepted form. */
+import { parseDuration } from "../../base/duration.ts";
 import { invalidArgument } from "./error.ts";
 
 /** Parses a percentage such as `5%`, `0.1%` or `5`, and returns parts per million. @throws LAB_INVALID_ARGUMENT */
@@ -10,13 +11,12 @@ export function parsePercentPpm(text: string): number {
 
 /**
  * Parses a duration of at most a minute, such as `20ms`, `1.5s` or `500us`, and returns microseconds.
- * A number without a unit means milliseconds.
  * @throws LAB_INVALID_ARGUMENT
  */
 export function parseDurationUs(text: string): number {
-  const micros = scaled(text, { us: 1, ms: 1_000, s: 1_000_000 }, "ms");
-  if (micros === undefined || micros > 60_000_000) throw invalid(text, "a duration such as 20ms, 1.5s or 500us");
-  return Math.round(micros);
+  const ms = parseDuration(text);
+  if (ms === undefined || ms > 60_000) throw invalid(text, "a duration such as 20ms, 1.5s or 500us");
+  return Math.round(1_000 * ms);
 }
 
 /**

@@ -65,7 +65,7 @@ export async function awaitAdmission(): Promise<StatusView> {
       ...(refusing.length > 0 ? [wrongTokenText(refusing)] : []),
       ...(refusing.length > 0 ? [`If the token is right, a member must answer at ${others.join(" or ")}.`] : []),
       ...(refusing.length > 0 || connections.some(failedAtTlsAddress) ? [] : advice),
-      "Then check here with weave status --wait 60",
+      "Then check here with weave status --wait 60s",
     ];
     throw cliError("LAUNCH_TIMEOUT", lines.join("\n"), { seconds: admissionSeconds });
   }

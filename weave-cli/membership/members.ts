@@ -15,6 +15,7 @@ import type { StatusView } from "../../api/status.ts";
 import { takeoverWaitText } from "../../api/takeover-wait.ts";
 import type { WeaveError } from "../../base/error.ts";
 import { pushAll } from "../../base/lists.ts";
+import type { Millis } from "../../base/time.ts";
 import { warnOfClocks } from "../doctor/clock.ts";
 import { type Change, printEnforced, type WaitOptions } from "../enforcement.ts";
 import { note, print } from "../output.ts";
@@ -25,11 +26,11 @@ import { warnIfAdminNode } from "./cluster.ts";
 export interface InviteOptions extends WaitOptions {
   readonly uses?: string;
   readonly network?: readonly string[];
-  /** How long an ephemeral host may be gone before it is ejected, such as `30m`. */
-  readonly ephemeral?: string;
+  /** How long an ephemeral host may be gone before it is ejected. */
+  readonly ephemeral?: Millis;
   readonly cluster?: string;
   readonly replace?: boolean;
-  readonly expires?: string;
+  readonly expires?: Millis;
   readonly address?: readonly string[];
   readonly connect?: string;
   readonly cancel?: string;
@@ -51,12 +52,12 @@ export async function invite(options: InviteOptions): Promise<void> {
     replace: options.replace === true,
     allowOutdated: options.allowOutdated === true,
     ...(uses !== undefined && { uses }),
-    ...(options.expires !== undefined && { seconds: secondsOf(options.expires, "expires") }),
+    ...(options.expires !== undefined && { seconds: Math.round(options.expires / 1_000) }),
     addresses: options.address ?? [],
     networks: options.network ?? [],
     ...(options.cluster !== undefined && { cluster: options.cluster }),
     ...(options.connect !== undefined && { connect: options.connect }),
-    ...(options.ephemeral !== undefined && { ephemeralSeconds: secondsOf(options.ephemeral, "ephemeral") }),
+    ...(options.ephemeral !== undefined && { ephemeralSeconds: Math.round(options.ephemeral / 1_000) }),
   });
   await warnOfClocks(client);
   const { router, ipam } = await client.call("GET /v1/status");
@@ -479,17 +480,4 @@ export function showRecoveryPhrase({ router }: Pick<StatusView, "router">): void
 /** Formats the age of a past time, which `at` gives in seconds since 1970. */
 function ago(at: number): string {
   return `${duration(Math.max(0, Date.now() - 1_000 * at))} ago`;
-}
-
-const units: Readonly<Record<string, number>> = { m: 60, h: 3_600, d: 86_400 };
-
-/**
- * Parses a duration from `1m` to `366d` into seconds. `field` names the flag in the error.
- * @throws API_REQUEST_INVALID
- */
-export function secondsOf(text: string, field: string): number {
-  const [, count, unit = ""] = /^(\d{1,5})([mhd])$/.exec(text) ?? [];
-  const seconds = Number(count) * (units[unit] ?? 0);
-  if (seconds >= 60 && seconds <= 366 * 86_400) return seconds;
-  throw invalidField(field, `--${field} ${text} is not valid. Use 1m to 366d, for example 30m or 12h`);
 }

@@ -6,16 +6,16 @@ import { defaultPort, usesMax } from "../../api/defaults.ts";
 import { invalidField } from "../../api/error.ts";
 import { type PrepareRequest, preparedFiles } from "../../api/prepare-request.ts";
 import { parseTarget } from "../../base/dial-target.ts";
+import type { Millis } from "../../base/time.ts";
 import { type OutputOptions, print } from "../output.ts";
 import { table } from "../render.ts";
 import { offline } from "../service/router-service.ts";
-import { secondsOf } from "./members.ts";
 
 export interface PrepareOptions extends OutputOptions {
   readonly uses: string;
-  /** How long the workers' token is valid, such as `30d`. `ephemeral` is a duration in the same form. */
-  readonly expires: string;
-  readonly ephemeral?: string;
+  /** How long the workers' token is valid. */
+  readonly expires: Millis;
+  readonly ephemeral?: Millis;
   readonly network?: readonly string[];
   readonly ipallocRange: string;
 }
@@ -31,8 +31,8 @@ export async function prepare(directory: string, admins: readonly string[], opti
     admins: admins.map(adminOf),
     range: options.ipallocRange,
     uses: usesOf(options.uses),
-    expires: Math.floor(Date.now() / 1_000) + secondsOf(options.expires, "expires"),
-    ephemeralSeconds: options.ephemeral === undefined ? undefined : secondsOf(options.ephemeral, "ephemeral"),
+    expires: Math.floor(Date.now() / 1_000) + Math.round(options.expires / 1_000),
+    ephemeralSeconds: options.ephemeral === undefined ? undefined : Math.round(options.ephemeral / 1_000),
     networks: [...new Set(options.network)],
   };
   await offline(["prepare"], JSON.stringify(request));

@@ -7,6 +7,7 @@ import { apiError, invalidField } from "../../api/error.ts";
 import { whyNotReady } from "../../api/readiness.ts";
 import type { ReadyView, StatusView } from "../../api/status.ts";
 import type { WeaveError } from "../../base/error.ts";
+import type { Millis } from "../../base/time.ts";
 import { currentEnforcement } from "../enforcement.ts";
 import { cliError } from "../error.ts";
 import { exitStatuses } from "../exit-code.ts";
@@ -28,8 +29,8 @@ const renderers: Readonly<Record<Part, (status: StatusView) => string>> = {
 export interface StatusOptions {
   readonly json?: boolean;
   readonly ready?: boolean;
-  /** How many seconds to wait until the host is ready and has settled, as the user typed it. */
-  readonly wait?: string;
+  /** How long to wait until the host is ready and has settled. */
+  readonly wait?: Millis;
 }
 
 export function status(view: string | undefined, options: StatusOptions): Promise<void> {
@@ -39,7 +40,7 @@ export function status(view: string | undefined, options: StatusOptions): Promis
     const [failure, step] = [lastFailure(), await currentStartStep()];
     const unreachable = (text: string) => apiError("API_UNREACHABLE", text, error.facts);
     if (step !== undefined)
-      throw unreachable(`the router is still starting: it is ${step}. To wait for it, run weave status --wait 60`);
+      throw unreachable(`the router is still starting: it is ${step}. To wait for it, run weave status --wait 60s`);
     throw failure ? unreachable(`no router runs, because its last start failed: ${failure.message}`) : error;
   });
 }
@@ -77,7 +78,6 @@ function isPart(view: string): view is Part {
   return Object.hasOwn(renderers, view);
 }
 
-const waitSecondsMax = 3_600;
 const pollMs = 200;
 const answerMsMax = 5_000;
 /** The time that the router gets to settle even if the wait is over, so that routine work is not reported as pending. */
@@ -85,11 +85,11 @@ const settleMsMin = 1_000;
 
 /**
  * Prints whether the host is ready, and with `--wait` also whether it has settled. The exit status is 0 if so, 1 if not
- * within `--wait` seconds, and 7 without a router.
+ * within that time, and 7 without a router.
  */
 async function showReady({ json = false, wait }: StatusOptions): Promise<void> {
   const answer: ReadyView & Partial<SettledView> =
-    wait === undefined ? await awaitReady("0") : await awaitSettled(wait, json ? () => {} : note);
+    wait === undefined ? await awaitReady(0) : await awaitSettled(wait, json ? () => {} : note);
   print({ json }, answer, text.readyText);
   if (!answer.ready || answer.settled === false) process.exitCode = exitStatuses.failed.status;
 }
@@ -97,10 +97,10 @@ async function showReady({ json = false, wait }: StatusOptions): Promise<void> {
 /**
  * Waits until the router is ready and has applied everything, or until the time is over. Returns its last answers.
  * @param report is told what the command waits for: after a second, and then when that changes
- * @throws API_REQUEST_INVALID, API_UNREACHABLE
+ * @throws API_UNREACHABLE
  */
-async function awaitSettled(wait: string, report: (line: string) => void): Promise<ReadyView & SettledView> {
-  const deadline = deadlineOf(wait);
+async function awaitSettled(waitMs: Millis, report: (line: string) => void): Promise<ReadyView & SettledView> {
+  const deadline = performance.now() + waitMs;
   const client = new WeaveClient({ timeoutMs: answerMsMax });
   let [reason, reported] = ["no router answers yet", ""];
   using _progress = setInterval(() => {
@@ -124,24 +124,12 @@ async function awaitSettled(wait: string, report: (line: string) => void): Promi
 
 /**
  * Polls the router until it is ready or the time is over, and returns its last answer.
- * @throws API_REQUEST_INVALID, API_UNREACHABLE
+ * @throws API_UNREACHABLE
  */
-function awaitReady(wait: string): Promise<ReadyView> {
+function awaitReady(waitMs: Millis): Promise<ReadyView> {
   const client = new WeaveClient({ timeoutMs: answerMsMax });
   const ask = () => client.call("GET /v1/ready");
-  return poll(deadlineOf(wait), ask, ({ ready }) => ready);
-}
-
-/**
- * Returns the end of the wait on the clock of `performance.now`.
- * @param wait the time limit in seconds, as the user typed it
- * @throws API_REQUEST_INVALID
- */
-function deadlineOf(wait: string): number {
-  const seconds = /^\d{1,4}$/.test(wait) ? Number(wait) : Number.NaN;
-  if (!(seconds <= waitSecondsMax))
-    throw invalidField("wait", `--wait must be a whole number of seconds, at most ${waitSecondsMax}`);
-  return performance.now() + 1_000 * seconds;
+  return poll(performance.now() + waitMs, ask, ({ ready }) => ready);
 }
 
 /** Returns the first good answer, or else the first answer after the deadline. */
@@ -162,11 +150,11 @@ async function poll<Answer>(
 }
 
 /**
- * Waits up to `wait` seconds until the router is ready.
+ * Waits up to `waitMs` until the router is ready.
  * @param waiting the beginning of the error message, which says what needs the router
  * @throws SETUP_NOT_POSSIBLE, and the errors of `awaitReady`
  */
-export async function assureReady(wait: string, waiting: string): Promise<void> {
-  const answer = await awaitReady(wait);
+export async function assureReady(waitMs: Millis, waiting: string): Promise<void> {
+  const answer = await awaitReady(waitMs);
   if (!answer.ready) throw cliError("SETUP_NOT_POSSIBLE", `${waiting}: ${whyNotReady(answer)}`);
 }

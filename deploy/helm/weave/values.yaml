@@ -41,7 +41,7 @@ controller:
   # A Secret in the release's namespace, for use without `join`. Its key `secret` holds at least 32 random characters, or a token.
   secret: weave-admin
   # How long a Node must be gone before its router is ejected and its addresses return.
-  reclaimAfterSeconds: 300
+  reclaimAfter: 5m
   # Root on the controller's node can read the Secret, so choose nodes that you trust. Empty: control-plane nodes, and nodes
   # with the label node-restriction.kubernetes.io/weave-controller.
   nodeSelector: {}

@@ -234,7 +234,7 @@ export class Hosts implements AsyncDisposable {
     this.#mesh ??= this.#found();
     await this.#mesh;
     await this.#lab.ok(host, "sh", "-c", `weave join "$(cat ${tokenFile(this.name)})" ${flags.join(" ")}`);
-    await this.#lab.ok(host, "weave", "status", "--ready", "--wait=60");
+    await this.#lab.ok(host, "weave", "status", "--ready", "--wait=60s");
   }
 
   async #startDockerHost(name: string, release: DockerRelease, hasWeave: boolean): Promise<DockerHost> {

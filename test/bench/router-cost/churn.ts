@@ -65,7 +65,7 @@ async function startBystander(lab: MeshLab, weave: string): Promise<void> {
   // On a real host /run is in memory. In a lab it may be on the disk, where its writes would count.
   await lab.ok("h2", "sh", "-c", "mkdir -p /run/weave/values && mount -t tmpfs tmpfs /run/weave/values");
   await lab.ok("h2", "sh", "-c", `"$0" join "$(cat ${tokenFile(lab.name)})"`, weave);
-  await lab.ok("h2", weave, "status", "--ready", "--wait=60");
+  await lab.ok("h2", weave, "status", "--ready", "--wait=60s");
 }
 
 /** Returns the file of a new network namespace. Its name makes it part of the lab, which removes it. */

@@ -243,7 +243,7 @@ test("an upgrade of all hosts keeps a connection open, and the record of flows",
   await on("house", `docker exec -d shop-site-1 sh -c '(${queries}) | nc db 6379 >/tmp/replies'`);
   for (const host of hosts) {
     const before = await statusOf(host);
-    await on(host, "apt-get install -y /packages/weave_99.0.0_*.deb && weave status --wait 60");
+    await on(host, "apt-get install -y /packages/weave_99.0.0_*.deb && weave status --wait 60s");
     expect((await statusOf(host)).router.pid).not.toBe(before.router.pid);
   }
   await on("server", "weave cluster k3s");

@@ -98,7 +98,7 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
         `HOME=${folder()}`,
         `PATH=${join(root, "build/kubernetes-clients")}:/usr/bin:/bin`,
       ];
-      await lab.ok(outside, "env", ...environment, "sh", "-c", `${script} --set controller.reclaimAfterSeconds=5`);
+      await lab.ok(outside, "env", ...environment, "sh", "-c", `${script} --set controller.reclaimAfter=5s`);
       await routersRun();
       await expect.poll(controllerLog, patient).toContain("all-nodes-admitted");
       await expect(onController("invite")).rejects.toThrow("not an admin");

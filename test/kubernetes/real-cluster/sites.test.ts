@@ -95,7 +95,7 @@ test("with one value, nodes behind NATs join and get their addresses on the mesh
   await apply(exporterObjects);
   await kubectl("rollout", "status", "daemonset/exporter", "--timeout=300s");
   // The former key of h2 is ejected during these tests.
-  const values = [`options.fast-path=trusted=${siteNetwork}`, "controller.reclaimAfterSeconds=60"];
+  const values = [`options.fast-path=trusted=${siteNetwork}`, "controller.reclaimAfter=60s"];
   await installAcrossSites(across, /--set (sites\S+)/.exec(helmLine)?.[1] ?? "", ...values);
   for (const node of all)
     expect(await internalIpOf(node)).toBe(

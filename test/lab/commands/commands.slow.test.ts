@@ -238,7 +238,7 @@ describe("launch", () => {
 
   test("the removal of the package ends a router and a datapath process that hang", async () => {
     await done("launch", "h2");
-    await done("status", "--wait=30");
+    await done("status", "--wait=30s");
     const { router, datapath } = await statusOfH1();
     const pids = [router.pid, datapath.pid ?? expect.fail("no datapath process")];
     for (const pid of pids) process.kill(pid, "SIGSTOP");

@@ -139,7 +139,7 @@ test("join, status and doctor name a wrong password", async () => {
 
 test("with the right password containers reach each other by name", async () => {
   await Promise.all([
-    sh("h2", `HTTPS_PROXY=${proxy} weave set proxy=env; weave status --wait 60`),
+    sh("h2", `HTTPS_PROXY=${proxy} weave set proxy=env; weave status --wait 60s`),
     sh("h3", `https_proxy=${proxy} no_proxy='.corp, 192.168.0.0/16' weave join ${token}`),
   ]);
   for (const host of ["h2", "h3"]) await sh(host, `weave attach --name ${host}c1 /run/netns/wl-${lab.name}-${host}c1`);

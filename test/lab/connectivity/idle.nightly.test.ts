@@ -125,7 +125,7 @@ describe.each([
 describe("two hosts behind NATs that forget soon, in an open mesh, where only keepalives are sealed", () => {
   const natTimeoutMs = 4_000;
   const nats = "--nat=h2=port-restricted,h3=port-restricted";
-  const lab = meshLab({ hosts: 3, open: true, words: [nats, `--nat-timeout=${natTimeoutMs / 1_000}`] });
+  const lab = meshLab({ hosts: 3, open: true, words: [nats, `--nat-timeout=${natTimeoutMs}ms`] });
   const pings = async () => (await lab.exec("h2c1", "ping", "-c1", "-W5", lab.address("h3c1"))).status === 0;
 
   test("are direct without encryption, and stay so without traffic", async () => {

@@ -109,7 +109,7 @@ test("without DNS64, join and doctor name a remedy, and it works", async () => {
   expect(stdout).not.toContain("connect the host to a network");
 
   await sh(six, `cp /etc/hosts ${files}/hosts.before; echo 2001:db8:64:c000:0:aa00:: ipv4only.arpa >>/etc/hosts`);
-  await weave(six, "status", "--ready", "--wait", "60");
+  await weave(six, "status", "--ready", "--wait", "60s");
   await sh(six, `weave reset --force; cat ${files}/hosts.before >/etc/hosts`);
   await weave(server, "host", "rm", six);
 }, 300_000);

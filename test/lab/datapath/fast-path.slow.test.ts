@@ -218,7 +218,7 @@ describe("a mesh without encryption", () => {
     await lab.ok("h4", "weave", "stop");
     const launch = ["launch", "--open", "--foreground", "--port=7000", "--name=h4", `${addressOf(lab, "h1")}:6783`];
     const router = lab.start("h4", "weave", ...launch);
-    await lab.ok("h4", "weave", "status", "--ready", "--wait", "60");
+    await lab.ok("h4", "weave", "status", "--ready", "--wait", "60s");
     const anotherPort = (from: string) => connects(from, addressOf(lab, "h4"), 7_000);
     expect(await anotherPort("h1")).toBe(true);
     await until(async () => !(await anotherPort("h1c1")), { what: "the container to be kept out", everyMs: 1_000 });

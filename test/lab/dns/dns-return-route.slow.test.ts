@@ -24,12 +24,12 @@ async function expectResponse(host: string, name: string, flags = ""): Promise<v
 test("a host that founds or joins a mesh never has a routing rule, also after its router restarts", async () => {
   await sh("h1", "weave launch");
   const { token } = await lab.json<{ token: string }>("h1", "invite", "--address=10.99.0.1");
-  await sh("h2", `weave join ${token}; weave status --ready --wait=60`);
+  await sh("h2", `weave join ${token}; weave status --ready --wait=60s`);
   for (const host of ["h1", "h2"]) {
     await lab.hostAddress(host);
     await expectResponse(host, `first-${host}`);
   }
-  await sh("h2", "weave stop; weave launch; weave status --ready --wait=60");
+  await sh("h2", "weave stop; weave launch; weave status --ready --wait=60s");
   await expectResponse("h2", "second");
   expect([await hasHadRoutingRule("h1"), await hasHadRoutingRule("h2")]).toEqual([false, false]);
 });
@@ -46,6 +46,6 @@ test("a container gets responses from a host that cannot take an address, also a
   const container = await lab.attach("h3", "--name fourth");
   const query = () => sh(container, `dig +short +tries=1 +time=4 @${linkLocalAddress} fourth`);
   expect(await query()).toBe(container.address);
-  await sh("h3", "weave stop; weave launch; weave status --ready --wait=60");
+  await sh("h3", "weave stop; weave launch; weave status --ready --wait=60s");
   expect(await query()).toBe(container.address);
 });

@@ -36,7 +36,7 @@ async function startNode(name: string, host: string): Promise<SmallCluster> {
   await cluster.ask("POST", "/api/v1/namespaces", { metadata: { name: "shop", labels: { team: "sales" } } });
   const { token } = await lab.json<{ token: string }>("h1", "invite", "--cluster", name);
   routers[host] = await cluster.startRouter(host, `--kubernetes=primary --name=${host} --join=${token}`);
-  await sh(host, "weave status --ready --wait=60");
+  await sh(host, "weave status --ready --wait=60s");
   return cluster;
 }
 

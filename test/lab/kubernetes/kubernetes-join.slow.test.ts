@@ -37,7 +37,7 @@ test("the cluster joins with a token, also after one of another mesh, and gets n
   expect(await second.ended).toBe(0);
   [third] = await Promise.all([launch("h3"), launch("h2")]);
   await soon(members).toEqual(["h2 member", "h3 member"]);
-  await sh("h3", "weave status --ready --wait=60");
+  await sh("h3", "weave status --ready --wait=60s");
   expect(await says("h2", "weave host rm h4")).toContain("not an admin");
   expect(await says("h1", "weave invite --cluster=shop")).toContain("the cluster shop has an invitation");
 });

@@ -118,7 +118,7 @@ test("a node that returns joins with a new key", async () => {
   await startRouter("h3");
   await soon(() => statesOf("h3")).toEqual(["member", "ejected"]);
   // The admin knows of the admission before the node does.
-  await lab.sh("h3", "weave status --ready --wait=60");
+  await lab.sh("h3", "weave status --ready --wait=60s");
   await lab.reaches("h1", (await lab.attach("h3")).address);
 });
 

@@ -66,7 +66,7 @@ beforeAll(async () => {
   // The former member h2 still has its name.
   flags = `--kubernetes=primary --name=node --join=${token}`;
   router = await cluster.startRouter("h2", flags);
-  await sh("h2", "weave status --ready --wait=60");
+  await sh("h2", "weave status --ready --wait=60s");
   await lab.startDocker("h2");
   for (const name of ["db", "web"] as const) {
     const metadata = { name, uid: randomUUID(), labels: { app: name } };

@@ -38,7 +38,7 @@ test("while the token's issuer is off, a host joins, stays through a restart, le
   expect(await membersOn("h2")).toBe("h1 admin, h2 admin, h3 member");
 
   await weave("h3", "launch");
-  await weave("h3", "status", "--ready", "--wait", "60");
+  await weave("h3", "status", "--ready", "--wait", "60s");
   await endRouter("SIGPWR");
   await eventually(() => membersOn("h2")).toBe("h1 admin, h2 admin");
   expect([await placesTaken(), await owners()]).toEqual([[0], ["h1", "h2"]]);

@@ -15,7 +15,7 @@ const passwordFile = "/etc/weave/password";
 const meshOf = async (host: string) => (await statusOf(host)).ipam.meshId;
 const onAll = <T>(work: (host: string) => Promise<T>, some = hosts) => Promise.all(some.map(work));
 const resetAll = () => onAll((host) => weave(host, "reset", "--force"));
-const awaitReady = (host: string) => weave(host, "status", "--ready", "--wait", "60");
+const awaitReady = (host: string) => weave(host, "status", "--ready", "--wait", "60s");
 const statesOn = async (host: string) =>
   (await lab.client(host).call("GET /v1/members")).members.map(({ name, state }) => `${name} ${state}`).toSorted();
 
@@ -42,7 +42,7 @@ describe("with invitations", () => {
     const early = await tries("h2", "status", "--ready");
     expect(early.stdout + early.stderr).toContain("has not joined its mesh yet");
     await lab.lab("heal", "h1", "h2");
-    await weave("h2", "status", "--ready", "--wait", "60");
+    await weave("h2", "status", "--ready", "--wait", "60s");
 
     // h2 owns no addresses of this subnet, so it must reach h1 for this.
     expect(await weave("h2", "expose", "net:10.33.0.0/24")).toMatch(/^10\./);

@@ -16,7 +16,7 @@ const asNobody =
   "setpriv --reuid=65534 --regid=65534 --clear-groups --inh-caps=+dac_read_search --ambient-caps=+dac_read_search";
 const admins = [`h1=${underlayOf("h1")}`, `h2=${underlayOf("h2")}`];
 const secrets = new Map<string, string>();
-const awaitReady = (host: string) => weave(host, "status", "--ready", "--wait", "90");
+const awaitReady = (host: string) => weave(host, "status", "--ready", "--wait", "90s");
 const invitationsOn = async (host: string) => (await lab.client(host).call("GET /v1/members")).invitations;
 
 afterAll(() => rmSync(scratch, { recursive: true }));

@@ -24,7 +24,7 @@ async function attach(host: string, ...words: string[]) {
 }
 const join = async (host: string, ...flags: string[]) =>
   weave(host, "join", await invite(admin, `--address=${underlayOf(admin)}`, ...flags), `--name=${host}`);
-const restart = (host: string) => sh(host, "weave stop; weave launch; weave status --ready --wait 60");
+const restart = (host: string) => sh(host, "weave stop; weave launch; weave status --ready --wait 60s");
 const resetAdminAndMember = () => Promise.all([admin, member].map((host) => weave(host, "reset", "--force")));
 const routeOn = async (host: string, network: string) =>
   (await lab.client(host).call("GET /v1/routes")).routes.find((route) => route.network === network);

@@ -128,7 +128,7 @@ describe.each(isFull ? ([20, 28, 29] as const) : ([20, 28] as const))("Docker %i
     await lab.reboot();
     await sh("h1", `rm ${lab.folder}/start-*`);
     await lab.startDockerWithStub(release);
-    await sh("h1", "weave status --ready --wait 100");
+    await sh("h1", "weave status --ready --wait 100s");
     await soon(() => gets("agent", "db", 2)).toBe(true);
     expect(await Promise.all(["agent", "job"].map(lab.resolverAtStart))).toEqual(["shut", "shut"]);
     await expectReach("agent", ["b.example.org"], ["api.example.com"]);

@@ -284,7 +284,7 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
       await lab.reboot();
       await sh("h1", `rm ${lab.folder}/start-*`);
       await lab.startDockerWithStub(release);
-      await sh("h1", "weave status --ready --wait 100");
+      await sh("h1", "weave status --ready --wait 100s");
       await soon(() => Promise.all(["job", "plain"].map(lab.resolverAtStart))).toEqual(["shut", "open"]);
       await soon(() => gets("api.example.com", 2)).toBe(true);
       expect(await says("h1", "docker inspect -f {{.State.Running}} both")).toBe("false\n");

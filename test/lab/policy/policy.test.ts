@@ -231,7 +231,7 @@ test("the admin learns which hosts enforce a policy, and why the others do not",
   expect(await ask("h1", { records: future, hosts: ["h3"] })).toMatchObject({
     h3: expect.stringMatching(/^pending: it has not received/),
   });
-  expect(await lab.exec("h2", "weave", "status", "--ready", "--wait=2")).toMatchObject({
+  expect(await lab.exec("h2", "weave", "status", "--ready", "--wait=2s")).toMatchObject({
     status: 1,
     stdout: expect.stringMatching(/^ +FAILS +changes +the router cannot update .*weave_policy/m),
     stderr: expect.stringMatching(/^weave: waiting, because /),
@@ -247,7 +247,7 @@ test("the admin learns which hosts enforce a policy, and why the others do not",
   });
 
   await lock.stop();
-  expect(await sh("h2", "weave status --ready --wait=60")).toMatch(/^ready\n/);
+  expect(await sh("h2", "weave status --ready --wait=60s")).toMatch(/^ready\n/);
   for (const role of ["router", "datapath"] as const) await labKill(lab.name, "h3", role);
   await soon(() => ask("h1", { records })).toEqual({ applied: false, h1: "applied", h2: "applied", h3: "unreachable" });
   expect((await lab.client("h1").call("GET /v1/policy")).offlineHosts).toEqual(["h3"]);

@@ -94,7 +94,7 @@ describe("the guide", () => {
     expect(await lab.warnings("h1")).not.toContain("changed from");
     await labKill(lab.name, "h1", "router");
     await labStart(lab.name, "h1");
-    expect((await sh("h1", "weave status --ready --wait 60; weave status")).replace(/\s+/g, " ")).toMatch(notice);
+    expect((await sh("h1", "weave status --ready --wait 60s; weave status")).replace(/\s+/g, " ")).toMatch(notice);
     await sh("h1", "docker rm -f $(docker ps -q --filter name=blog)");
     expect(await lab.addressChanges("h1")).toBe("");
   });

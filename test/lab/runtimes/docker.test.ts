@@ -260,7 +260,7 @@ test("by default, containers and a sidecar are back with their addresses when Do
   const before = await addresses();
   await sh("h1", "docker exec crawler rm /tried");
   await lab.restartDocker("h1", "SIGKILL");
-  await sh("h1", "weave status --ready --wait 100");
+  await sh("h1", "weave status --ready --wait 100s");
   expect(await addresses()).toEqual(before);
   // Docker 29 needs no deferred starts.
   expect((await sh("h1", `cat ${lab.folder}/h1/log`)).includes("weave defers")).toBe(dockerRelease < 29);

@@ -44,7 +44,7 @@ spec:
         - name: controller
           image: {{ .Values.image }}
           imagePullPolicy: {{ .Values.imagePullPolicy }}
-          command: [weave, kube-controller, --reclaim-after={{ int .Values.controller.reclaimAfterSeconds }}]
+          command: [weave, kube-controller, --reclaim-after={{ .Values.controller.reclaimAfter }}]
           {{- if not .Values.secondary }}
           args:
             - --routers=app.kubernetes.io/name=weave

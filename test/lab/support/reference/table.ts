@@ -78,7 +78,7 @@ export function compareWithBridge(engine: Engine & { readonly release: DockerRel
         await site.connect(host);
         daemons.set(host, await boot(ground, host, folder, options));
         // Before Docker 29, the containers on weave's networks start after Docker's API has begun to answer.
-        if (engine.runtime === "docker") await lab.ok(host, "weave", "status", "--ready", "--wait", "100");
+        if (engine.runtime === "docker") await lab.ok(host, "weave", "status", "--ready", "--wait", "100s");
       },
       outside: async ([program = "", ...words]) => (await run(program, words, { netns: site.netns() })).stdout,
     };

@@ -47,7 +47,7 @@ export async function startCluster(lab: ContainerLab, port: number) {
         "kube-controller",
         `--server=${url}`,
         `--secret-file=${secret}`,
-        `--reclaim-after=${reclaimAfterSeconds}`,
+        `--reclaim-after=${reclaimAfterSeconds}s`,
       ),
     /** Its plugins and their configuration go below `folder/HOST`. Returns when the log has the event `awaited`. */
     async startRouter(host: string, flags: string, awaited = "ready"): Promise<LabProgram> {
