@@ -8,21 +8,38 @@ import { durationOption } from "./duration-option.ts";
 
 export function addCommands(program: Command): void {
   program.commandsGroup("Installation:");
-  command(program, {
-    usage: "setup-cni",
-    summary: "Install the CNI plugins for containerd, CRI-O and podman 4",
-    details: "When the router is ready, this also writes the configuration of a network named weave, unless it exists.",
+  const cni = command(program, {
+    usage: "cni",
+    summary: "Manage the CNI plugins for containerd, CRI-O and podman 4",
     examples: [
-      ["setup-cni", ""],
-      ["setup-cni --bin-dir /usr/lib/cni", "for podman 4 on Debian 12"],
-      ["setup-cni --remove", "after all containers of the network are gone"],
+      ["cni install", ""],
+      ["cni uninstall", ""],
     ],
-  })
-    .option("--bin-dir <DIR>", "the runtime's folder for plugins", defaultCniFolders.binDir)
-    .option("--conf-dir <DIR>", "the runtime's folder for networks", defaultCniFolders.confDir)
+  }).enablePositionalOptions();
+
+  withCniDirectories(
+    command(cni, {
+      usage: "install",
+      summary: "Install the CNI plugins for containerd, CRI-O and podman 4",
+      details:
+        "When the router is ready, this also writes the configuration of a network named weave, unless it exists.",
+      examples: [
+        ["cni install", ""],
+        ["cni install --bin-dir /usr/lib/cni", "for podman 4 on Debian 12"],
+      ],
+    }),
+  )
     .addOption(durationOption("--timeout", "how long to wait for the router", { max: "1h", default: "1m" }))
-    .option("--remove", "remove the configuration and the plugins")
-    .action(lazily(async () => (await import("../installation/setup-cni.ts")).setupCni));
+    .action(lazily(async () => (await import("../installation/cni.ts")).installCni));
+
+  withCniDirectories(
+    command(cni, {
+      usage: "uninstall",
+      summary: "Remove the CNI plugins and the network's configuration",
+      details: "Remove all containers of the network first, because the runtime needs the plugins to disconnect them.",
+      examples: [["cni uninstall", ""]],
+    }),
+  ).action(lazily(async () => (await import("../installation/cni.ts")).uninstallCni));
 
   command(program, {
     usage: "kube-controller",
@@ -78,4 +95,10 @@ export function addCommands(program: Command): void {
     const { candidatesFor } = await import("../installation/completion.ts");
     printLines((await candidatesFor(program, words)).join("\n"));
   });
+}
+
+function withCniDirectories(made: Command): Command {
+  return made
+    .option("--bin-dir <DIR>", "the runtime's folder for plugins", defaultCniFolders.binDir)
+    .option("--conf-dir <DIR>", "the runtime's folder for networks", defaultCniFolders.confDir);
 }

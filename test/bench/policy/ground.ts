@@ -58,7 +58,7 @@ export async function policyGround(signal: AbortSignal): Promise<PolicyGround> {
     lab: name,
     member: "h1",
     command: "weave",
-    args: ["setup-cni", "--bin-dir", plugins, "--conf-dir", plugins],
+    args: ["cni", "install", "--bin-dir", plugins, "--conf-dir", plugins],
   });
 
   const places = new Map<string, PodPlace>();

@@ -35,7 +35,7 @@ let added = 0;
 /** Adds a container of CNI whose gateway is its host, and returns the error or `added`. */
 async function addWithGateway(host: string, network?: string): Promise<string> {
   const plugins = "/run/cni-plugins";
-  await weave(host, "setup-cni", `--bin-dir=${plugins}`, `--conf-dir=${plugins}.d`);
+  await weave(host, "cni", "install", `--bin-dir=${plugins}`, `--conf-dir=${plugins}.d`);
   const container = { container: `pod${added++}`, netns: (await newPod()).path };
   const call = cniCaller(() => lab.name, host, plugins);
   const { status, output } = await call({

@@ -105,10 +105,10 @@ describe("what a runtime asks for", () => {
     expect([await call({ command: "DEL", container: "versioned", config }), await ids()]).toEqual([done, []]);
   });
 
-  test("setup-cni names the versions that every plugin of the chain speaks, and files that come first", async () => {
+  test("cni install names the versions that every plugin of the chain speaks, and files that come first", async () => {
     await chmod(await lab.file("old/portmap", `#!/bin/sh\necho '{"supportedVersions":["0.3.1","0.4.0"]}'\n`), 0o755);
     const earlier = await lab.file("old.d/10-containerd-net.conflist", "{}");
-    expect(await sh("h1", `weave setup-cni --bin-dir ${folder}/old --conf-dir ${folder}/old.d 2>&1`)).toContain(
+    expect(await sh("h1", `weave cni install --bin-dir ${folder}/old --conf-dir ${folder}/old.d 2>&1`)).toContain(
       `use ${earlier} instead`,
     );
     expect(JSON.parse(await readFile(`${folder}/old.d/10-weave.conflist`, "utf8"))).toMatchObject({

@@ -126,7 +126,7 @@ test.runIf(isFull)("cnitool speaks 1.1.0 with us alone, and 1.0.0 when Debian's 
       "h1",
       `for command in ${commands}; do CNI_PATH=${own}/bin NETCONFPATH=${own}/net.d ${program} $command weave ${path}; done`,
     );
-  await sh("h1", `weave setup-cni --bin-dir ${folder}/bin --conf-dir ${folder}/net.d`);
+  await sh("h1", `weave cni install --bin-dir ${folder}/bin --conf-dir ${folder}/net.d`);
   expect(await call(`${folder}/h1`, "add del")).toMatch(/"cniVersion": "1.0.0"/);
   // cnitool lists no valid attachments for gc.
   expect(await call(folder, "status add check del del add gc")).toMatch(/"cniVersion": "1.1.0"/);

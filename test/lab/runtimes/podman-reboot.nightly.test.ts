@@ -30,7 +30,7 @@ async function podman4Configure(host: string): Promise<void> {
     mount --bind ${await unpackPodman4()} /usr/bin/podman
     mount --make-rprivate /run/netns
     mount -t tmpfs tmpfs /run/netns
-    weave setup-cni --bin-dir ${own}/bin --conf-dir ${own}/net.d`,
+    weave cni install --bin-dir ${own}/bin --conf-dir ${own}/net.d`,
   );
 }
 

@@ -117,7 +117,7 @@ export function containerLab(options: MeshLabOptions) {
   /** Calls a plugin as a runtime does. The first call on a host installs them. */
   async function cni(host: string, request: CniRequest) {
     const bin = join(folder, `${host}-cni`);
-    if (!plugins.has(host)) plugins.set(host, sh(host, `weave setup-cni --bin-dir ${bin} --conf-dir ${bin}.d`));
+    if (!plugins.has(host)) plugins.set(host, sh(host, `weave cni install --bin-dir ${bin} --conf-dir ${bin}.d`));
     await plugins.get(host);
     return cniCaller(() => lab.name, host, bin)(request);
   }

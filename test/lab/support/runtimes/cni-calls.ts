@@ -36,7 +36,7 @@ export interface CniRequest {
   readonly killAfterMs?: number;
 }
 
-/** `folder`: where the plugins are, as `weave setup-cni` put them. */
+/** `folder`: where the plugins are, as `weave cni install` put them. */
 export function cniCaller(lab: () => string, host: string, folder: string) {
   return async (request: CniRequest): Promise<CniOutcome> => {
     const { plugin = "weave-net", command, container = "", netns = "", config } = request;

@@ -16,7 +16,7 @@ export type HostCommands = Pick<MeshLab, "ok" | "exec"> & {
 };
 
 /**
- * Starts it with the plugins installed by `weave setup-cni`, and `folder/busybox.tar` loaded. When it ends it is started
+ * Starts it with the plugins installed by `weave cni install`, and `folder/busybox.tar` loaded. When it ends it is started
  * again, as an init system does.
  */
 export async function startContainerd(lab: HostCommands, host: string, folder: string): Promise<CriClient> {
@@ -25,7 +25,7 @@ export async function startContainerd(lab: HostCommands, host: string, folder: s
   const [plugins, networks] = [join(own, "bin"), join(own, "net.d")];
   await mkdir(join(own, "weave"), { recursive: true });
   await cp(standardPlugins, plugins, { recursive: true });
-  await lab.ok(host, "weave", "setup-cni", "--bin-dir", plugins, "--conf-dir", networks);
+  await lab.ok(host, "weave", "cni", "install", "--bin-dir", plugins, "--conf-dir", networks);
   const configuration = join(own, "config.toml");
   await writeFile(configuration, containerdConfiguration(own, socket, plugins, networks));
   const script = `mount --bind /run/weave "$1/weave" && mount -t tmpfs tmpfs /run && mkdir -p /run/weave &&

@@ -65,7 +65,7 @@ export async function installRuntimes(lab: MeshLab, host: string, folder: string
   const backend = `[network]\nnetwork_backend = "cni"\ncni_plugin_dirs = ["${own}/bin"]\nnetwork_config_dir = "${own}/net.d"\n`;
   await writeConfiguration(own, "/run/podman-4", backend);
   await cp(await unpackPodman4(), join(own, "podman"));
-  await lab.ok(host, "weave", "setup-cni", "--bin-dir", join(own, "bin"), "--conf-dir", join(own, "net.d"));
+  await lab.ok(host, "weave", "cni", "install", "--bin-dir", join(own, "bin"), "--conf-dir", join(own, "net.d"));
   for (const client of [[dockerClient], ["podman"], podman4(folder, host)])
     await lab.ok(host, ...client, "load", "--quiet", "--input", join(folder, "busybox.tar"));
   await lab.ok(host, "podman", "network", "create", "--driver=weave", "weave");

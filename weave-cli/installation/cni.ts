@@ -1,6 +1,6 @@
 /**
- * `weave setup-cni`: installs the CNI plugins and, once the router is ready, the network's configuration. The
- * configuration must wait, because the kubelet starts pods as soon as it finds that file.
+ * `weave cni install` and `uninstall`. The plugins are installed at once, and the network's configuration only when the
+ * router is ready, because the kubelet starts pods as soon as it finds that file.
  */
 import type { Millis } from "../../base/time.ts";
 import * as files from "../../host/runtimes/cni-files.ts";
@@ -8,25 +8,21 @@ import { assertRoot } from "../error.ts";
 import { note, print } from "../output.ts";
 import { assureReady } from "../status/status.ts";
 
-export interface SetupCniOptions {
+export interface CniOptions {
   readonly json?: boolean;
   readonly binDir: string;
   readonly confDir: string;
+}
+
+export interface InstallCniOptions extends CniOptions {
   /** How long to wait for the router. */
   readonly timeout: Millis;
-  readonly remove?: boolean;
 }
 
 /** @throws NOT_ROOT, SETUP_NOT_POSSIBLE, API_UNREACHABLE */
-export async function setupCni(options: SetupCniOptions): Promise<void> {
-  assertRoot("setup-cni");
+export async function installCni(options: InstallCniOptions): Promise<void> {
+  assertRoot("cni install");
   const output = { json: options.json ?? false };
-  if (options.remove) {
-    const removed = files.removeCniFiles(options);
-    return print(output, { changed: removed.length > 0, removed }, () =>
-      removed.map((file) => `removed ${file}`).join("\n"),
-    );
-  }
   const before = files.inodesOfCniFiles(options);
   const executables = files.placePlugins(options);
   const configuration = files.networkFile(options);
@@ -47,4 +43,11 @@ export async function setupCni(options: SetupCniOptions): Promise<void> {
     note(
       `weave: warning: runtimes use ${file} instead of ${configuration}. Remove it, or rename it so that it sorts later`,
     );
+}
+
+/** @throws NOT_ROOT */
+export function uninstallCni(options: CniOptions): void {
+  assertRoot("cni uninstall");
+  const removed = files.removeCniFiles(options);
+  print(options, { changed: removed.length > 0, removed }, () => removed.map((file) => `removed ${file}`).join("\n"));
 }
