@@ -141,7 +141,7 @@ int main(int count, char **arguments) {
   std::string config;
   if (command.empty()) {
     return fail(config, kInvalidEnvironment, "CNI_COMMAND is not set",
-                program + " is a CNI plugin: container runtimes run it; weave cni install installs it");
+                program + " is a CNI plugin: container runtimes run it. To install it, run weave cni install");
   }
   if (!readAll(STDIN_FILENO, config, kConfigBytesMax, 0)) {
     return fail(config, kIoFailure, "the network configuration cannot be read from standard input", strerror(errno));

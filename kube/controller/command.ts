@@ -21,25 +21,16 @@ export interface KubeControllerOptions {
   /** The public addresses of nodes, as `NODE=ADDRESS,...`. */
   readonly sites?: string;
   readonly k3s?: boolean;
-  readonly uninstall?: boolean;
 }
 
 /**
- * Runs the controller until SIGTERM or SIGINT. With `uninstall`, it only marks the Nodes' network as unavailable, and
- * returns.
+ * Runs the controller until SIGTERM or SIGINT.
  * @throws CONFIG_INVALID, KUBE_CONFIG_INVALID
  */
 export async function kubeController(options: KubeControllerOptions): Promise<void> {
   const { server, secretFile, reclaimAfter, routers, sites } = options;
-  const log = openLog({ file: undefined, level: "info", echo: true });
-  const common = {
-    server: new ApiServer(accessOfPod(process.env, server)),
-    now: () => performance.now(),
-    report: (event: EventOutput) => log.event(performance.now(), event),
-  };
-  if (options.uninstall) return markNodesForUninstall({ ...common, sleep });
   const controller = new Controller({
-    ...common,
+    ...clusterAccess(server),
     isK3s: options.k3s,
     secret: () => readSecret(secretFile),
     router: new WeaveClient(),
@@ -50,6 +41,21 @@ export async function kubeController(options: KubeControllerOptions): Promise<vo
   });
   for (const signal of ["SIGTERM", "SIGINT"] as const) process.once(signal, () => controller.end());
   await controller.run();
+}
+
+/** Runs `weave kube-controller uninstall`. @throws KUBE_CONFIG_INVALID */
+export function uninstallFromCluster({ server }: Pick<KubeControllerOptions, "server">): Promise<void> {
+  return markNodesForUninstall({ ...clusterAccess(server), sleep });
+}
+
+/** Returns the client of the API server, the clock and the log that both commands use. */
+function clusterAccess(server: string | undefined) {
+  const log = openLog({ file: undefined, level: "info", echo: true });
+  return {
+    server: new ApiServer(accessOfPod(process.env, server)),
+    now: () => performance.now(),
+    report: (event: EventOutput) => log.event(performance.now(), event),
+  };
 }
 
 function parseSite(text: string): readonly [node: string, address: string] {

@@ -1,6 +1,6 @@
 /** Commands that connect weave to the host's container runtimes and shell. */
 
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { defaultCniFolders } from "../../api/defaults.ts";
 import { printLines } from "../output.ts";
 import { command, lazily } from "./command.ts";
@@ -41,14 +41,15 @@ export function addCommands(program: Command): void {
     }),
   ).action(lazily(async () => (await import("../installation/cni.ts")).uninstallCni));
 
-  command(program, {
+  const controller = command(program, {
     usage: "kube-controller",
     summary: "Keep a Kubernetes cluster's nodes in the mesh",
     details:
       "The controller has the router of each Node admitted, and those of deleted Nodes ejected. It acts through the router of its own node. The manifests in deploy/kubernetes run one for the cluster.",
     examples: [["kube-controller --reclaim-after 1m", ""]],
   })
-    .option("--server <URL>", "the API server (default: the pod's)")
+    .enablePositionalOptions()
+    .addOption(serverOption())
     .option(
       "--secret-file <FILE>",
       "a token from weave invite --cluster NAME, or at least 32 random characters to found a mesh",
@@ -66,8 +67,17 @@ export function addCommands(program: Command): void {
       "give these Nodes public addresses, and all Nodes their addresses on the mesh",
     )
     .option("--k3s", "adapt k3s's CoreDNS and metrics-server to a cluster in several sites")
-    .option("--uninstall", "only mark the network of all Nodes as unavailable, as helm uninstall does first")
     .action(lazily(async () => (await import("../../kube/controller/command.ts")).kubeController));
+
+  command(controller, {
+    usage: "uninstall",
+    summary: "Mark the network of all Nodes as unavailable",
+    details:
+      "Run this before you remove weave from a cluster, so that no new pods are scheduled on nodes without a network. helm uninstall runs it automatically.",
+    examples: [["kube-controller uninstall", ""]],
+  })
+    .addOption(serverOption())
+    .action(lazily(async () => (await import("../../kube/controller/command.ts")).uninstallFromCluster));
 
   command(program, {
     usage: "completion <shell>",
@@ -101,4 +111,8 @@ function withCniDirectories(made: Command): Command {
   return made
     .option("--bin-dir <DIR>", "the runtime's folder for plugins", defaultCniFolders.binDir)
     .option("--conf-dir <DIR>", "the runtime's folder for networks", defaultCniFolders.confDir);
+}
+
+function serverOption(): Option {
+  return new Option("--server <URL>", "the API server (default: the pod's)");
 }

@@ -83,7 +83,7 @@ const rows: readonly Row[] = [
 
 /** They only read, run for ever, or make a new secret each time. `bootstrap` has a test of its own below, `cluster k3s` one in test/kubernetes/k3s-guides, and `egress` one in ../policy/egress-lists.slow.test.ts. */
 const declareNothing =
-  /^(diff|export|status|doctor|trace|map|logs|ps|ipam|flows|events|capture|report|version|completion|complete-words|man|kube-controller|invite|prepare|bootstrap|cluster k3s|egress .*|.* (ls|lookup|show|explain|suggest))$/;
+  /^(diff|export|status|doctor|trace|map|logs|ps|ipam|flows|events|capture|report|version|completion|complete-words|man|kube-controller uninstall|invite|prepare|bootstrap|cluster k3s|egress .*|.* (ls|lookup|show|explain|suggest))$/;
 
 function leavesOf(command: Command): readonly string[] {
   return command.commands.flatMap((one) =>

@@ -19,7 +19,7 @@ spec:
         - name: uninstall
           image: {{ .Values.image }}
           imagePullPolicy: {{ .Values.imagePullPolicy }}
-          command: [weave, kube-controller, --uninstall]
+          command: [weave, kube-controller, uninstall]
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -39,7 +39,7 @@ export async function startCluster(lab: ContainerLab, port: number) {
       });
     },
     /** The chart's hook before `helm uninstall`. */
-    uninstall: (host: string) => lab.ok(host, "weave", "kube-controller", `--server=${url}`, "--uninstall"),
+    uninstall: (host: string) => lab.ok(host, "weave", "kube-controller", "uninstall", `--server=${url}`),
     startController: (host: string, reclaimAfterSeconds: number) =>
       lab.start(
         host,
