@@ -33,7 +33,9 @@ export const cliErrors = {
   MAP_NOT_BUILT: "unavailable",
   /** The source or destination of `weave trace` is not a host, a container, a name or an address. */
   TRACE_END_UNKNOWN: "unknown",
-  /** A mesh file cannot be read, is not valid, or contradicts the mesh. Nothing has changed. Facts: file, line. */
+  /** The files of `-f` cannot be read, are empty, or do not go with each other or with a flag. Nothing has changed. */
+  INPUT_INVALID: "usage",
+  /** A mesh file is not valid or contradicts the mesh. Nothing has changed. Facts: file, line. */
   MESH_FILE_INVALID: "usage",
   /** The mesh has a password or is open, so it has no admin that could trust keys. */
   MESH_FILE_REFUSED: "refused",

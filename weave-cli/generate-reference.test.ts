@@ -5,6 +5,6 @@ import { commandReference } from "./generate-reference.ts";
 
 test("docs/reference/commands.md is up to date", async () => {
   const page = readFileSync(new URL("../docs/reference/commands.md", import.meta.url), "utf8");
-  expect(page).toContain("### weave policy apply");
+  expect(page).toContain("### weave policy rm");
   expect(page, "run `npm run generate`").toBe(await commandReference());
 });

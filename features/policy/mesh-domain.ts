@@ -1,5 +1,5 @@
 /**
- * The policy domain of this host's containers. Its objects are the policies of `weave policy apply`, and the
+ * The policy domain of this host's containers. Its objects are the policies of `weave apply`, and the
  * directory's containers.
  */
 

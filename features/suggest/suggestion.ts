@@ -56,7 +56,7 @@ export function suggestionOf(input: SuggestionInput): Omit<PolicySuggestionView,
   const isAskedFor = (end: { readonly namespace?: string | undefined }) =>
     end.namespace !== undefined && (namespace === undefined || end.namespace === namespace);
   const candidates = [...new Set(workloads.values())].filter(isAskedFor);
-  // A suggestion covers only one policy domain, because `weave policy apply` would apply a pod's policy to containers,
+  // A suggestion covers only one policy domain, because `weave apply` would apply a pod's policy to containers,
   // and kubectl would apply a container's policy to pods.
   const clusters = [...new Set(candidates.flatMap((workload) => workload.cluster ?? []))].toSorted();
   const cluster = candidates.some((workload) => workload.cluster === undefined) ? undefined : clusters[0];

@@ -42,7 +42,7 @@ const table = {
     module: "nf_conntrack_netlink",
     loss: "policies and allowlists cannot end established connections",
   },
-  labels: { name: "CONFIG_NF_CONNTRACK_LABELS", loss: "allowlists and the policies of weave policy apply do not work" },
+  labels: { name: "CONFIG_NF_CONNTRACK_LABELS", loss: "allowlists and the policies of weave apply do not work" },
   zones: {
     name: "CONFIG_NF_CONNTRACK_ZONES",
     loss: "a container that floods the DNS server can make other containers lose queries",

@@ -51,7 +51,7 @@ export class Workload {
       spec: selecting("old"),
     }));
     writeFileSync(join(this.#packages, "mesh.yaml"), JSON.stringify({ policies }));
-    await this.#admin.weave("apply", "/packages/mesh.yaml");
+    await this.#admin.weave("apply", "-f", "/packages/mesh.yaml");
   }
 
   /** @throws if `web` has ever failed to reach its site */
@@ -89,13 +89,13 @@ export class Workload {
     };
     const hosts = Object.fromEntries(publishers.map(({ name }) => [name, { publish }]));
     writeFileSync(join(this.#packages, "mesh.yaml"), JSON.stringify({ hosts, policies: [policy] }));
-    await this.#admin.weave("apply", "--prune", "/packages/mesh.yaml", "--trust", this.#steady.name);
-    await this.#steady.weave("apply", "--prune", "/packages/mesh.yaml");
+    await this.#admin.weave("apply", "--prune", "-f", "/packages/mesh.yaml", "--trust", this.#steady.name);
+    await this.#steady.weave("apply", "--prune", "-f", "/packages/mesh.yaml");
     for (const { underlayAddress } of publishers)
       await this.#underlay.shell(`curl -fsS --noproxy '*' -m 30 --interface ${siteAddress} ${underlayAddress}:${port}`);
     await this.#admin.machine.ok("sh", "-c", "weave policy suggest >/tmp/policies");
     // The dry run exits with 1, because no suggestion permits the pings of the jobs.
-    const dryRun = await this.#admin.machine.exec("weave", "policy", "apply", "--dry-run", "--json", "/tmp/policies");
+    const dryRun = await this.#admin.machine.exec("weave", "apply", "--dry-run", "--json", "-f", "/tmp/policies");
     const { denied, stillDenied } = (JSON.parse(dryRun.stdout) as { connections: PlanView }).connections;
     const broken = [...denied, ...stillDenied].filter(({ protocol }) => protocol !== "icmp");
     if (broken.length > 0) throw new Error(`the suggested policies would refuse ${JSON.stringify(broken)}`);

@@ -20,7 +20,7 @@ kind: NetworkPolicy
 metadata: { name: closed }
 spec: { podSelector: { matchLabels: { app: closed } } }
 END
-weave policy apply policy.yaml
+weave apply -f policy.yaml
 timeout 60 sh -c "while ip netns exec one ping -c1 -w3 $address; do sleep 1; done"
 weave status --ready --wait 60s
 ip netns exec two ping -c1 -w30 "$first"

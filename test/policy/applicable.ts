@@ -1,4 +1,4 @@
-/** Drawn policies are as an API server takes them. `weave policy apply` refuses those with a part that has no effect. */
+/** Drawn policies are as an API server takes them. `weave apply` refuses those with a part that has no effect. */
 import type { PolicySpec } from "../../api/policy-types.ts";
 import { WeaveError } from "../../base/error.ts";
 import { readManifest } from "../../features/policy/objects/manifest.ts";

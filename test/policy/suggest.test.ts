@@ -1,5 +1,5 @@
 /**
- * A suggestion permits exactly the flows that it was made from. Each test reads the printed file as `weave policy apply` does, and the
+ * A suggestion permits exactly the flows that it was made from. Each test reads the printed file as `weave apply` does, and the
  * judge of these tests, which shares no code with the product, decides.
  */
 import fc from "fast-check";

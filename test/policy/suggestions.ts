@@ -1,4 +1,4 @@
-/** Builds recorded flows, and reads the file that is suggested for them as `weave policy apply` does. */
+/** Builds recorded flows, and reads the file that is suggested for them as `weave apply` does. */
 import { expect } from "vitest";
 import type { FlowEndView, FlowRecordView, RecordedFlowView } from "../../api/mesh-map.ts";
 import type { Labels, PolicyObjects } from "../../api/policy-types.ts";
@@ -7,7 +7,7 @@ import { Objects } from "../../features/policy/objects/objects.ts";
 import { namespaceOf } from "../../features/policy/objects/read-objects.ts";
 import { connectionsIn, lookupsIn, type RunningContainer } from "../../features/suggest/connections.ts";
 import { suggestionOf } from "../../features/suggest/suggestion.ts";
-import { manifestsIn } from "../../weave-cli/policy/policy-apply.ts";
+import { manifestsIn } from "../../weave-cli/policy/manifests.ts";
 import { suggestionText } from "../../weave-cli/policy/policy-suggest.ts";
 
 const ranges = ["10.32.0.0/12"];

@@ -1,19 +1,19 @@
 /** `weave policy ...`. */
 
 import { type Command, Option } from "commander";
-import { allowOutdatedOption, command, lazily } from "./command.ts";
+import { command, lazily } from "./command.ts";
+import { dryRunOption } from "./plan-options.ts";
 import { withWaitOptions } from "./wait-options.ts";
-
-const dryRunText = "change nothing, and list the recorded connections that would be denied or allowed";
 
 export function addCommands(program: Command): void {
   const policy = command(program, {
     usage: "policy",
     summary: "Restrict which containers may connect",
     details:
-      "Policies are NetworkPolicy and ClusterNetworkPolicy objects of Kubernetes. They work without Kubernetes as well.",
+      "Policies are NetworkPolicy and ClusterNetworkPolicy objects of Kubernetes. They work without Kubernetes as well. Apply them with weave apply -f PATH.",
     examples: [
       ["policy suggest shop >shop.yaml", "write policies from the recorded connections"],
+      ["apply -f shop.yaml", "apply them"],
       ["policy ls", ""],
       ["policy explain shop/web shop/db:5432", "check a connection"],
     ],
@@ -32,28 +32,10 @@ export function addCommands(program: Command): void {
 
   withWaitOptions(
     command(policy, {
-      usage: "apply <paths...>",
-      summary: "Apply policies from files or folders to the whole mesh",
-      details:
-        "If the mesh has admins, run it on an admin host. A policy replaces one with the same name. The command waits until all reachable hosts enforce the policies, and fails if one does not. Established connections end if the policies forbid them. Policies select containers by their labels in Docker or podman, or by those of weave attach --label KEY=VALUE. Files may also contain Namespaces with labels. If there is an error, nothing is applied. These policies do not protect pods: for those use kubectl. The command lists the changed fields, and the connections of the last week that the change denies or allows. Exit status of --dry-run: 0: there are none; 1: there are some; 6: none is known, but the plan is incomplete.",
-      examples: [
-        ["policy apply policies/", "all manifests in a folder"],
-        ["policy apply deny-all.yaml", ""],
-        ["policy apply --dry-run shop.yaml", "see what it would change"],
-        ["policy apply -", "from standard input"],
-      ],
-    }),
-  )
-    .option("--dry-run", dryRunText)
-    .addOption(allowOutdatedOption())
-    .action(lazily(async () => (await import("../policy/policy-apply.ts")).apply));
-
-  withWaitOptions(
-    command(policy, {
       usage: "rm <policy>",
       summary: "Remove a policy from the whole mesh",
       details:
-        "A name without a namespace means a ClusterNetworkPolicy, or a policy in the namespace default. Established connections end if the remaining policies forbid them. The command lists the connections and attempts of the last week that the removal allows or denies. --dry-run has the same exit statuses as for weave policy apply.",
+        "A name without a namespace means a ClusterNetworkPolicy, or a policy in the namespace default. Established connections end if the remaining policies forbid them. The command lists the connections and attempts of the last week that the removal allows or denies. --dry-run has the same exit statuses as for weave apply.",
       examples: [
         ["policy rm shop/db", ""],
         ["policy rm --dry-run shop/db", "see what it would open"],
@@ -61,9 +43,9 @@ export function addCommands(program: Command): void {
       ],
     }),
   )
-    .option("--dry-run", dryRunText)
+    .addOption(dryRunOption())
     .option("--cluster", "remove the ClusterNetworkPolicy with this name")
-    .action(lazily(async () => (await import("../policy/policy-apply.ts")).withdraw));
+    .action(lazily(async () => (await import("../policy/policy-rm.ts")).withdraw));
 
   command(policy, {
     usage: "ls",

@@ -12,7 +12,7 @@ const complete = async (...words: readonly string[]) =>
 test("commands, their commands and flags are completed, and nothing hidden", async () => {
   expect(await complete("dns")).toEqual(["dns"]);
   expect(await complete("flo")).toEqual(["flows"]);
-  expect(await complete("policy", "")).toEqual(["apply", "explain", "ls", "rm", "show", "suggest"]);
+  expect(await complete("policy", "")).toEqual(["explain", "ls", "rm", "show", "suggest"]);
   expect(await complete("attach", "--w")).toEqual(["--without-dns"]);
   expect(await complete("status", "d")).toEqual(["datapath"]);
   expect(await complete("lab", "ki")).toEqual(["kill"]);

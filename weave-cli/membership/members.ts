@@ -262,7 +262,7 @@ export interface RecoverOptions extends PhraseOptions {
 
 const reviewAdvice = `All admissions, ejections and policies stay. If an attacker had an admin's rights, check them:
   weave host ls      correct with weave host rm and weave host readmit
-  weave policy ls    correct with weave policy apply and weave policy rm`;
+  weave policy ls    correct with weave apply and weave policy rm`;
 
 export async function recover({ dismiss = [], ...options }: RecoverOptions): Promise<void> {
   const { json = false } = options;

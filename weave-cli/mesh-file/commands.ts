@@ -1,25 +1,79 @@
-/** `weave apply`, `weave diff` and `weave export`. */
+/** `weave apply`, `weave diff` and `weave export`. The first two take a mesh file or policy manifests. */
 
-import { readFileSync } from "node:fs";
-import { text as textOf } from "node:stream/consumers";
 import { WeaveClient } from "../../api/client.ts";
+import { checkOutdated } from "../../api/feature-level.ts";
+import type { PolicyAppliedView } from "../../api/policy.ts";
+import { policyIdOf } from "../../api/policy-types.ts";
 import type { RequestOf } from "../../api/routes.ts";
 import { escapeControls } from "../../base/printable.ts";
+import { sharedValuesOf } from "../../features/policy/mesh-objects.ts";
 import { type Change, printEnforced, type WaitOptions } from "../enforcement.ts";
 import { cliError } from "../error.ts";
 import { note, type OutputOptions, print, printLines } from "../output.ts";
-import { followEffect, predictEffect, withOutdated } from "../plan/effect.ts";
-import { changeLines, type Effect, effectLines, planJson, planLines } from "../plan/plan-text.ts";
-import { type ApplyOptions, applyFile, diffFile, exportMesh } from "./operations.ts";
+import { followEffect, predictEffect, printDryRun, withOutdated } from "../plan/effect.ts";
+import { changeLines, type Effect, effectLines, planJson, planLines, type Plan as Shown } from "../plan/plan-text.ts";
+import { type Manifest, readSources, withLocation } from "../policy/manifests.ts";
+import { changesOf, makeEdit, type PolicyEdit, stepsOf } from "../policy/policy-plan.ts";
+import { type Input, inputOf } from "./input.ts";
+import { type ApplyOptions, applyFile, diffFile, exportMesh, warningsIn } from "./operations.ts";
 import type { Plan, UntrustedHost } from "./plan.ts";
-import { type ReadFile, readMeshFile } from "./read.ts";
+import type { ReadFile } from "./read.ts";
 import type { Step } from "./step.ts";
 
-type Options = ApplyOptions & WaitOptions;
+type Options = ApplyOptions & WaitOptions & { readonly file: readonly string[]; readonly dryRun?: boolean };
 
-export async function apply(path: string, options: Options): Promise<void> {
-  const file = await load(path);
+/** What a plan reports besides its changes and their effect. Manifests have these fields too, for `--json`. */
+type Remarks = Omit<Plan, "steps">;
+const noRemarks: Remarks = { waiting: [], untrusted: [], warnings: [] };
+
+export async function apply(options: Options): Promise<void> {
+  const input = await readInput(options);
   const client = new WeaveClient();
+  if (options.dryRun) {
+    const { steps, outdated, ...plan } = await preview(client, input, options);
+    const shown = { ...plan, connections: withOutdated(await predictEffect(client, steps), outdated) };
+    printDryRun(options, resultOf(shown), [...planLines(shown), ...remarkLines(plan)]);
+    noteWarnings(plan, options);
+  } else if ("meshFile" in input) await applyMeshFile(client, input.meshFile, options);
+  else await applyManifests(client, input.manifests, options);
+}
+
+export async function diff(options: Options): Promise<void> {
+  const input = await readInput(options);
+  const client = new WeaveClient();
+  const { steps, outdated, ...plan } = await preview(client, input, options);
+  const isChanged = plan.changes.length > 0;
+  const shown = { ...plan, connections: withOutdated(await predictEffect(client, isChanged ? steps : []), outdated) };
+  print(options, resultOf(shown), () => [...planLines(shown), ...remarkLines(plan)].join("\n"));
+  noteWarnings(plan, options);
+  if (isChanged || plan.untrusted.length > 0) process.exitCode = 1;
+}
+
+export async function exportFile({ json = false }: OutputOptions): Promise<void> {
+  const { file, text, leftOut } = await exportMesh(new WeaveClient());
+  for (const line of leftOut) note(escapeControls(`weave: warning: left out: ${line}`));
+  print({ json }, file, () => text);
+}
+
+async function readInput(options: Options): Promise<Input> {
+  return inputOf(options.file, await readSources(options.file), options);
+}
+
+/** Finds the changes, and the steps that would make them. */
+async function preview(client: WeaveClient, input: Input, options: Options) {
+  if ("meshFile" in input) {
+    const plan = await diffFile(client, input.meshFile, options);
+    return { ...plan, changes: plan.steps };
+  }
+  return withManifests(client, input.manifests, options, async (edit) => ({
+    ...noRemarks,
+    changes: await changesOf(client, edit),
+    steps: stepsOf(edit),
+    outdated: edit.outdated,
+  }));
+}
+
+async function applyMeshFile(client: WeaveClient, file: ReadFile, options: Options): Promise<void> {
   let effect = async (): Promise<Effect | null> => null;
   const printStep = (step: Step) => {
     if (!options.json) printLines(changeLines(step).join("\n"));
@@ -33,11 +87,9 @@ export async function apply(path: string, options: Options): Promise<void> {
   const problems = published.flatMap(({ hostPorts, problem }) =>
     problem ? `the published port ${hostPorts} ${problem}` : [],
   );
-  const { result, text } = reportOf(
-    { ...plan, warnings: [...plan.warnings, ...problems] },
-    connections,
-    plan.steps.length > 0 ? effectLines(connections, false) : ["Nothing to change on this host."],
-  );
+  const result = resultOf({ ...plan, changes: plan.steps, connections, warnings: [...plan.warnings, ...problems] });
+  const lines = plan.steps.length > 0 ? effectLines(connections, false) : ["Nothing to change on this host."];
+  const text = [...lines, ...remarkLines(plan)].join("\n");
   // Only an admin's steps concern other hosts. It waits even without steps, so that a repeated run checks again.
   const { admin } = await client.call("GET /v1/members");
   if (admin) await printEnforced(client, options, changeOf(plan), result, () => text);
@@ -54,31 +106,52 @@ export async function apply(path: string, options: Options): Promise<void> {
   );
 }
 
-export async function diff(path: string, options: Options): Promise<void> {
-  const client = new WeaveClient();
-  const plan = await diffFile(client, await load(path), options);
-  const connections = withOutdated(await predictEffect(client, plan.steps), plan.outdated);
-  const { result, text } = reportOf(plan, connections, planLines({ changes: plan.steps, connections }));
-  print(options, result, () => text);
-  noteWarnings(result, options);
-  if (plan.steps.length + plan.untrusted.length > 0) process.exitCode = 1;
+function applyManifests(client: WeaveClient, manifests: readonly Manifest[], options: Options): Promise<void> {
+  const { allowOutdated = false } = options;
+  return withManifests(client, manifests, options, (edit) =>
+    makeEdit(client, edit, options, async () => {
+      const answer = await client.call("POST /v1/policy/objects", { manifests: edit.manifests, allowOutdated });
+      const notes = [...idleLines(answer), ...(answer.warnings ?? []).map((text) => `! ${text}`)];
+      return { fields: { ...noRemarks, warnings: warningsIn(answer) }, notes };
+    }),
+  );
 }
 
-export async function exportFile({ json = false }: OutputOptions): Promise<void> {
-  const { file, text, leftOut } = await exportMesh(new WeaveClient());
-  for (const line of leftOut) note(escapeControls(`weave: warning: left out: ${line}`));
-  print({ json }, file, () => text);
-}
-
-async function load(path: string): Promise<ReadFile> {
-  if (path === "-") return readMeshFile("standard input", await textOf(process.stdin));
-  let text: string;
+/**
+ * Validates the manifests, and passes them to `use`.
+ * @throws POLICY_INVALID, with the file and the line; HOSTS_OUTDATED
+ */
+async function withManifests<Result>(
+  client: WeaveClient,
+  manifests: readonly Manifest[],
+  { json = false, allowOutdated = false }: Options,
+  use: (edit: PolicyEdit & { readonly manifests: readonly unknown[] }) => Promise<Result>,
+): Promise<Result> {
   try {
-    text = readFileSync(path, "utf8");
+    const values = manifests.map(({ value }) => value);
+    const { needs } = sharedValuesOf(values);
+    const { members } = await client.call("GET /v1/members");
+    const result = await use({ manifests: values, outdated: checkOutdated(needs, members, allowOutdated) });
+    const hasPods = members.some(({ cluster }) => cluster !== null);
+    if (hasPods && !json) note("These policies do not protect pods. For pods, use kubectl apply");
+    return result;
   } catch (error) {
-    throw cliError("MESH_FILE_INVALID", `cannot read ${path}: ${(error as Error).message}`, { file: path });
+    throw withLocation(error, manifests);
   }
-  return readMeshFile(path, text);
+}
+
+/**
+ * @example
+ * ! shop/db selects no container yet, so it restricts nothing. Give one these labels in Docker or podman, or run on its host:
+ *     weave attach --namespace shop --label app=db CONTAINER
+ */
+function idleLines({ applied }: PolicyAppliedView): readonly string[] {
+  return applied
+    .filter(({ selected }) => selected === 0)
+    .flatMap((policy) => [
+      `! ${policyIdOf(policy)} selects no container yet, so it restricts nothing. Give one these labels in Docker or podman, or run on its host:`,
+      `    weave attach --namespace ${policy.namespace || "NAMESPACE"} --label ${policy.labels.join(" --label ") || "KEY=VALUE"} CONTAINER`,
+    ]);
 }
 
 /** All restrictions are awaited. A host that the plan has confined need only confirm the policies. */
@@ -89,11 +162,15 @@ function changeOf({ steps }: Plan): Change {
   return { except: confinements.map(({ call }) => (call.request as RequestOf<"POST /v1/members/confine">).peer) };
 }
 
-/** Describes a plan, as JSON and as text. The text starts with `lines`, and goes on with the untrusted hosts and the settings that wait. */
-function reportOf({ steps, waiting, untrusted, warnings }: Plan, connections: Effect | null, lines: readonly string[]) {
+/** Returns the document of `--json`. */
+function resultOf({ changes, connections, waiting, untrusted, warnings }: Shown & Remarks) {
+  return { ...planJson({ changes, connections }), waiting, untrusted, warnings };
+}
+
+/** Lists the untrusted hosts, and the settings that wait. */
+function remarkLines({ waiting, untrusted }: Remarks): readonly string[] {
   const waits = waiting.length === 0 ? [] : ["Waiting:", ...waiting.map(({ text }) => `  ${text}`)];
-  const text = [...lines, ...untrusted.flatMap(untrustedText), ...waits].map((line) => escapeControls(line)).join("\n");
-  return { result: { ...planJson({ changes: steps, connections }), waiting, untrusted, warnings }, text };
+  return [...untrusted.flatMap(untrustedText), ...waits].map((line) => escapeControls(line));
 }
 
 function noteWarnings({ warnings }: Pick<Plan, "warnings">, options: Options): void {

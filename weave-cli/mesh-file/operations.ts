@@ -142,7 +142,8 @@ async function run(
   }
 }
 
-function warningsIn(answer: unknown): readonly string[] {
+/** Returns the warnings in the router's answer to a change. */
+export function warningsIn(answer: unknown): readonly string[] {
   const { warnings = [], applied = [] } = answer as Partial<PolicyAppliedView & { warnings: readonly string[] }>;
   const idle = applied.filter(({ selected }) => selected === 0).map(policyIdOf);
   return [...warnings, ...idle.map((id) => `the policy ${id} selects no container yet, so it restricts nothing`)];

@@ -1,4 +1,4 @@
-/** Reads the text of a mesh file, as strictly as `weave policy apply` reads manifests. Pure. */
+/** Reads the text of a mesh file, as strictly as manifests are read. Pure. */
 
 import { parseAllDocuments } from "yaml";
 import type { Need } from "../../api/feature-level.ts";
@@ -9,7 +9,7 @@ import { sharedValuesOf } from "../../features/policy/mesh-objects.ts";
 import { contentOf } from "../../features/requirement.ts";
 import { cliError } from "../error.ts";
 import { lineOf } from "../policy/manifest-line.ts";
-import { asKubectl, survivesJson } from "../policy/policy-apply.ts";
+import { asKubectl, survivesJson } from "../policy/manifests.ts";
 import { MeshFile } from "./schema.ts";
 
 /** The keys and indexes that lead to a field. */
@@ -42,7 +42,6 @@ export function readMeshFile(name: string, text: string): ReadFile {
     cliError("MESH_FILE_INVALID", `${name}:${line}: ${reason}`, { file: name, line });
   const lineAt = (offset: number) => text.slice(0, offset).split("\n").length;
   const [document, second] = parseAllDocuments(text, { ...asKubectl, prettyErrors: false });
-  // An empty file is often the output of a failed command, and would make --prune remove all policies.
   if (document === undefined) throw invalid(1, "the file is empty. weave export prints the present settings");
   if (second !== undefined)
     throw invalid(lineAt(second.range[0]), "a mesh file has one YAML document. List the policies under policies");

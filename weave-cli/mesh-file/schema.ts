@@ -174,7 +174,7 @@ export const MeshFile = fields({
   policies: v.optional(
     about(
       v.array(v.unknown(), "a list"),
-      "NetworkPolicy, ClusterNetworkPolicy and Namespace objects, as for weave policy apply.",
+      "NetworkPolicy, ClusterNetworkPolicy and Namespace objects, as in Kubernetes manifests.",
     ),
     [],
   ),

@@ -3,9 +3,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { WeaveClient } from "../../api/client.ts";
 import { enforcementWarning } from "../enforcement.ts";
 import { exitStatuses } from "../exit-code.ts";
-import { note, withProgress } from "../output.ts";
+import { note, type OutputOptions, print, withProgress } from "../output.ts";
 import type { Call } from "./call.ts";
-import { type Effect, gapsOf } from "./plan-text.ts";
+import { type Effect, gapsOf, type Plan } from "./plan-text.ts";
 
 /** A change with its request. Several changes may share one `Call`, which is sent once. */
 interface Step {
@@ -63,6 +63,12 @@ async function requestEffect(client: Client, steps: readonly Step[]): Promise<Ef
 /** Adds the sentences of `checkOutdated` to an effect. */
 export function withOutdated(effect: Effect | null, outdated: readonly string[] = []): Effect | null {
   return effect === null || outdated.length === 0 ? effect : { ...effect, outdated };
+}
+
+/** Prints the plan of a dry run, as `result` with `--json` and otherwise as `lines`, and sets the exit status. */
+export function printDryRun(options: OutputOptions, result: Pick<Plan, "connections">, lines: readonly string[]): void {
+  print(options, result, () => [...lines, "nothing was changed"].join("\n"));
+  process.exitCode = dryRunStatus(result.connections);
 }
 
 /** The exit status of a dry run: 1 if a verdict changes, 6 if that is not certain, and otherwise 0. */

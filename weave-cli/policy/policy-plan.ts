@@ -1,12 +1,12 @@
-/** Plans and makes a change of policies, for `weave policy apply`, `rm` and `suggest`. */
+/** Plans and makes a change of policies, for `weave apply`, `weave policy rm` and `weave policy suggest`. */
 import type { WeaveClient } from "../../api/client.ts";
 import type { PolicyName } from "../../api/policy-types.ts";
 import { printEnforced, type WaitOptions } from "../enforcement.ts";
-import { print, printLines } from "../output.ts";
+import { printLines } from "../output.ts";
 import { type Call, call } from "../plan/call.ts";
 import { policyChange } from "../plan/changes.ts";
-import { dryRunStatus, followEffect, predictEffect, withOutdated } from "../plan/effect.ts";
-import { changeLines, effectLines, type Plan, planJson, planLines } from "../plan/plan-text.ts";
+import { followEffect, predictEffect, withOutdated } from "../plan/effect.ts";
+import { changeLines, effectLines, type Plan, planJson } from "../plan/plan-text.ts";
 
 export type PolicyEdit = ({ readonly manifests: readonly unknown[] } | { readonly removed: PolicyName }) & {
   /** The sentences of `checkOutdated`. */
@@ -29,23 +29,17 @@ export function callOf(edit: PolicyEdit): Call {
     : call("DELETE /v1/policy/objects/{namespace}/{name}", { namespace, name });
 }
 
-async function changesOf(client: WeaveClient, edit: PolicyEdit): Promise<Plan["changes"]> {
+export async function changesOf(client: WeaveClient, edit: PolicyEdit): Promise<Plan["changes"]> {
   const request = "manifests" in edit ? { manifests: edit.manifests } : { removed: [edit.removed] };
   return (await client.call("POST /v1/policy/changes", request)).changes.map(policyChange);
 }
 
-const stepsOf = (edit: PolicyEdit) => [{ setting: "policies", call: callOf(edit) }];
+export const stepsOf = (edit: PolicyEdit) => [{ setting: "policies", call: callOf(edit) }];
 
 /** Returns the plan, and changes nothing. @throws POLICY_INVALID */
 export async function planEdit(client: WeaveClient, edit: PolicyEdit): Promise<Plan> {
   const changes = await changesOf(client, edit);
   return { changes, connections: withOutdated(await predictEffect(client, stepsOf(edit)), edit.outdated) };
-}
-
-/** Prints the plan of a dry run, and sets the exit status. */
-export function printDryRun(plan: Plan, { json = false }: WaitOptions): void {
-  print({ json }, planJson(plan), () => [...planLines(plan), "nothing was changed"].join("\n"));
-  process.exitCode = dryRunStatus(plan.connections);
 }
 
 /**

@@ -1,4 +1,4 @@
-/** `weave policy suggest`: policies from the recorded connections, as a file that `weave policy apply` reads. */
+/** `weave policy suggest`: policies from the recorded connections, as a file that `weave apply` reads. */
 import { WeaveClient } from "../../api/client.ts";
 import type { OmittedConnectionView, PolicySuggestionView, SuggestedServiceView } from "../../api/policy-suggestion.ts";
 import { abridged, abridgedLines } from "../../base/lists.ts";

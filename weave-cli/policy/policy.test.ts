@@ -1,8 +1,9 @@
 /** How `weave policy` parses a target and finds a policy. */
 import { expect, test } from "vitest";
 import type { PolicyView } from "../../api/policy.ts";
+import { manifestsIn } from "./manifests.ts";
 import { parseTarget, policyNamed } from "./policy.ts";
-import { manifestsIn, policyToDelete } from "./policy-apply.ts";
+import { policyToDelete } from "./policy-rm.ts";
 
 test.each([
   ["shop/db", "shop/db", undefined],

@@ -1,4 +1,4 @@
-/** Manifests that Kubernetes accepts, and that `weave policy apply` refuses because they mean less than they say. */
+/** Manifests that Kubernetes accepts, and that `weave apply` refuses because they mean less than they say. */
 import { expect, test } from "vitest";
 import { parse } from "yaml";
 import { readManifest } from "./manifest.ts";

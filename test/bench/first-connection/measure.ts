@@ -92,7 +92,7 @@ async function hostWith(lab: MeshLab, name: string, program: string, folder: str
   await startDocker(lab, name, folder, { release: 28 });
   await lab.ok(name, dockerClient, "load", "--quiet", `--input=${folder}/busybox.tar`);
   await lab.ok(name, program, "launch");
-  await lab.ok(name, program, "policy", "apply", join(folder, "policy.json"));
+  await lab.ok(name, program, "apply", "-f", join(folder, "policy.json"));
   const hasNetwork = async () => (await lab.exec(name, dockerClient, "network", "inspect", "weave")).status === 0;
   await until(hasNetwork, { what: `Docker's network weave on ${name}`, everyMs: 300 });
   const docker = dockerAt(join(folder, name, "run/docker.sock"));

@@ -52,7 +52,7 @@ async function play(lab: MeshLab, weave: string, signal: AbortSignal): Promise<R
       metadata: { namespace: "default", name: app },
       spec: { podSelector: { matchLabels: { app } }, ingress },
     };
-    await lab.ok("h1", "sh", "-c", 'echo "$1" | "$0" policy apply -', weave, JSON.stringify(manifest));
+    await lab.ok("h1", "sh", "-c", 'echo "$1" | "$0" apply -f -', weave, JSON.stringify(manifest));
     await sleep(aftermathMs, undefined, { signal });
   };
   await admit("db", firstPort + holders);

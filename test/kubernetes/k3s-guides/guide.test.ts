@@ -71,7 +71,7 @@ test("1. the server is in a mesh, and has a container with a policy", long, asyn
     ingress: [{ from: [{ podSelector: { matchLabels: { app: "friend" } } }] }],
   };
   const policy = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata: { name: "web" }, spec };
-  await on("server", `echo '${JSON.stringify(policy)}' >web.json; weave policy apply web.json`);
+  await on("server", `echo '${JSON.stringify(policy)}' >web.json; weave apply -f web.json`);
   before = { key: (await memberNamed("server"))?.key ?? "", web: await webAddress() };
   await expectServerIsHost();
 });

@@ -111,7 +111,7 @@ async function expectEverything(): Promise<void> {
   for (const host of ["server", "cloud2"]) await expectJobIsLimited(host);
   for (const host of hosts) {
     await soon(async () => {
-      const difference = JSON.parse(await on(host, "weave diff mesh.yaml --json"));
+      const difference = JSON.parse(await on(host, "weave diff -f mesh.yaml --json"));
       expect(difference, host).toMatchObject({ changes: [], waiting: [] });
       const { stdout } = await world.computer(host).type("weave doctor --json");
       const problems = (JSON.parse(stdout).findings as Finding[]).filter(isProblem);
@@ -158,8 +158,8 @@ test("a home and two clouds form a mesh, and apply one file", long, async () => 
     await type("house# weave invite", `${host}# ufw allow 6783`, `${host}# weave join TOKEN`);
   for (const host of hosts) await write(host, "mesh.yaml", meshFile);
   await type(
-    "house# weave apply mesh.yaml --trust server --trust cloud1 --trust cloud2",
-    ...["server", "cloud1", "cloud2"].map((host) => `${host}# weave apply mesh.yaml`),
+    "house# weave apply -f mesh.yaml --trust server --trust cloud1 --trust cloud2",
+    ...["server", "cloud1", "cloud2"].map((host) => `${host}# weave apply -f mesh.yaml`),
   );
 });
 
@@ -189,8 +189,8 @@ test("a build job reaches only its site, also beside k3s", long, async () => {
 test("the suggested policies permit what was seen and refuse the rest, and go into the file", long, async () => {
   await type(
     "house# weave policy suggest shop >shop.yaml",
-    "house# weave policy apply --dry-run shop.yaml",
-    "house# weave policy apply shop.yaml",
+    "house# weave apply --dry-run -f shop.yaml",
+    "house# weave apply -f shop.yaml",
   );
   const exported = await on("house", "weave export");
   expect(exported).toContain("suggested-db");
@@ -228,7 +228,7 @@ test("a new server gets the port from the file, and a new cluster the old one's 
   await type("house# weave host rm server");
   await addServer();
   await write("server", "mesh.yaml", await on("house", "cat mesh.yaml"));
-  await type("house# weave apply mesh.yaml --trust server", "server# weave apply mesh.yaml");
+  await type("house# weave apply -f mesh.yaml --trust server", "server# weave apply -f mesh.yaml");
   await addCluster("--replace");
   await startJob("server");
   await expectEverything();

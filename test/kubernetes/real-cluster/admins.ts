@@ -35,7 +35,7 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
     await onController("host", "unconfine", "visitor");
     await onController("host", "rename", "visitor", "office");
     const policy = networkPolicy("default/closed", { podSelector: {} });
-    await inPod("deployment/weave-controller", "sh", "-c", `echo '${JSON.stringify(policy)}' | weave policy apply -`);
+    await inPod("deployment/weave-controller", "sh", "-c", `echo '${JSON.stringify(policy)}' | weave apply -f -`);
     await expect.poll(() => lab.ok(outside, "weave", "policy", "ls"), patient).toContain("closed");
     await onController("host", "rm", "office");
     await onController("host", "readmit", "office");

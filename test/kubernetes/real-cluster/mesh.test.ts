@@ -183,7 +183,7 @@ test("a pod uses the Compose database by name, under a policy that admits only i
   const file = join(dockerFolder, "db.json");
   const api = peer("prod", { "weave.cluster": "shop", app: "api" });
   await writeFile(file, JSON.stringify(policyObject("store", "db", { "com.docker.compose.service": "db" }, api)));
-  await sh(office, `weave policy apply ${file}`);
+  await sh(office, `weave apply -f ${file}`);
   await reaches("api", "db.weave.internal", "db");
   expect(await ask("api", "db.weave.internal")).toEqual(["db", await field("pod/api", ".status.podIP")]);
   const answers = await Promise.all(refused.map((client) => ask(client, "db.weave.internal")));

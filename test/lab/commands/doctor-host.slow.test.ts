@@ -167,6 +167,6 @@ test("a first host learns of its closed port before another host tries to join, 
   const policy =
     "{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: none}, spec: {podSelector: {}}}";
   await shell(`weave attach --namespace default --label app=db ${isolated.path}
-    echo '${policy}' > /etc/weave/none.yaml; weave policy apply /etc/weave/none.yaml`);
+    echo '${policy}' > /etc/weave/none.yaml; weave apply -f /etc/weave/none.yaml`);
   expect(await problemsAt(lab, "h3")).toEqual([]);
 });

@@ -36,7 +36,7 @@ async function expectServices(): Promise<void> {
 async function expectNoDifference(hosts: readonly string[] = [home, vps, office]): Promise<void> {
   await lab.settled(home, vps, office);
   for (const host of hosts)
-    expect(await attempt(host, `diff --prune ${file()}`), host).toMatchObject({ status: 0, stdout: "" });
+    expect(await attempt(host, `diff --prune -f ${file()}`), host).toMatchObject({ status: 0, stdout: "" });
 }
 
 test("an export of what commands have set up differs on no host", async () => {
@@ -52,7 +52,7 @@ test("an export of what commands have set up differs on no host", async () => {
       `host confine ${vps} weave`,
       `publish approve ${vps} h1c1 80`,
       `route approve ${office} ${siteNetwork} --name printer=${machine}`,
-      `policy apply ${pathOf("db.json")}`,
+      `apply -f ${pathOf("db.json")}`,
     ],
     [vps]: ["publish add h1c1 8080:80", "expose --from site"],
     [office]: ["expose", `route add ${siteNetwork}`],
@@ -71,7 +71,7 @@ test("diff names the recorded connections that a revoked approval, a confinement
   const netns = lab.containers().find(({ name }) => name === "h1c1")?.netns;
   const deniedBy = async (host: string, hosts: object, flags: string) => {
     writeFileSync(pathOf("other.yaml"), JSON.stringify({ hosts }));
-    const { stdout, stderr } = await attempt(host, `diff ${flags} ${pathOf("other.yaml")}`);
+    const { stdout, stderr } = await attempt(host, `diff ${flags} -f ${pathOf("other.yaml")}`);
     const { denied } = (JSON.parse(stdout || expect.fail(stderr)) as { connections: PlanView }).connections;
     return denied
       .map(({ from, to, reason }) =>
@@ -98,7 +98,7 @@ test("diff names the recorded connections that a revoked approval, a confinement
   ]);
   // Only an admin has the record of the container's host, and the server says so.
   writeFileSync(pathOf("other.yaml"), JSON.stringify({ hosts: { [vps]: {} } }));
-  expect((await attempt(vps, `diff --prune ${pathOf("other.yaml")}`)).stdout).toMatch(
+  expect((await attempt(vps, `diff --prune -f ${pathOf("other.yaml")}`)).stdout).toMatch(
     /^! some connections were not checked: h1, h3 refused to answer.*\n(!.*\n)*! the effect of these changes is unknown: exposure/m,
   );
 });
@@ -121,17 +121,17 @@ test("a new server gets nothing until the admin trusts it, and then every servic
   const { token } = await lab.client(home).call("POST /v1/members/invitations", {});
   await weave(vps, `join --name ${vps} ${token}`);
   // The server applies first, and from standard input.
-  const early = await lab.ok(vps, "sh", "-c", `weave apply - <${file()}`);
+  const early = await lab.ok(vps, "sh", "-c", `weave apply -f - <${file()}`);
   expect(early).toContain(`+ ${vps}: published port 8080:80/tcp to h1c1 on ${home}`);
   expect(early).toContain(`approval to publish 80/tcp of h1c1 waits for weave apply on ${home}`);
 
-  const refused = await attempt(home, `apply ${file()}`);
+  const refused = await attempt(home, `apply -f ${file()}`);
   expect(refused).toMatchObject({ status: 5, stdout: expect.stringContaining(`! ${vps}: nobody has trusted`) });
   expect(refused.stdout).toContain(`~ ${vps}: confinement [weave]\n    confinement: none -> [weave]\n`);
   expect((await lab.client(home).call("GET /v1/published")).approvals).toEqual([]);
-  expect((await attempt(home, `diff ${file()}`)).status).toBe(1);
+  expect((await attempt(home, `diff -f ${file()}`)).status).toBe(1);
 
-  const trusted = await attempt(home, `apply ${file()} --trust ${vps}`);
+  const trusted = await attempt(home, `apply -f ${file()} --trust ${vps}`);
   expect(trusted).toMatchObject({ status: 0, stderr: expect.stringContaining(`${vps} has a new key`) });
   await expectServices();
   await expectNoDifference();
@@ -145,7 +145,7 @@ test("diff names the admin whose settings a file would replace", async () => {
     .replace("printer", "laser")
     .replace("app: db", "app: cache");
   writeFileSync(pathOf("other.yaml"), text);
-  const { status, stdout } = await attempt(office, `diff ${pathOf("other.yaml")} --json`);
+  const { status, stdout } = await attempt(office, `diff -f ${pathOf("other.yaml")} --json`);
   const { changes } = JSON.parse(stdout) as { changes: { setting: string; replaces: string }[] };
   expect(status).toBe(1);
   expect(new Set(changes.map(({ setting }) => setting.split(" ")[0]))).toEqual(
@@ -158,11 +158,11 @@ test("apply prints the warnings of the single commands", async () => {
   const policy = networkPolicy("shop/typo", selecting("nothing"));
   const hosts = { [office]: { routes: { [siteNetwork]: { names: { h1c1: machine } } } } };
   writeFileSync(pathOf("other.yaml"), JSON.stringify({ hosts, policies: [policy] }));
-  const { status, stdout, stderr } = await attempt(home, `apply ${pathOf("other.yaml")} --trust ${office}`);
+  const { status, stdout, stderr } = await attempt(home, `apply -f ${pathOf("other.yaml")} --trust ${office}`);
   expect(status, stdout + stderr).toBe(0);
   expect(stderr).toContain("warning: the policy shop/typo selects no container");
   expect(stderr).toMatch(/warning: the name h1c1\S* no longer leads to the container/);
-  await weave(home, `apply --prune ${file()} --trust ${home}`);
+  await weave(home, `apply --prune -f ${file()} --trust ${home}`);
   await expectNoDifference([office]);
 });
 
@@ -173,7 +173,7 @@ test("--prune removes the network that a user has created, and leaves that of a 
   await lab.settled(home, office);
   expect(await names()).toEqual(["weave", "shared", "shop_back"]);
   writeFileSync(file(), readFileSync(file(), "utf8").replace(/^networks:\n.*\n/m, ""));
-  expect(await weave(home, `apply --prune ${file()}`)).toBe("- network shared\nenforced on 3 of 3 hosts\n");
+  expect(await weave(home, `apply --prune -f ${file()}`)).toBe("- network shared\nenforced on 3 of 3 hosts\n");
   expect(await names()).toEqual(["weave", "shop_back"]);
 });
 
@@ -183,5 +183,5 @@ test("a new admin inherits the grants and the trusted keys", async () => {
   await expectNoDifference([office]);
   // The file still has the key of the lost server.
   writeFileSync(file(), readFileSync(file(), "utf8").replace("8080:80", "8080:81"));
-  expect(await weave(office, `apply ${file()}`)).toContain(`+ ${vps}: approval to publish 81/tcp of h1c1`);
+  expect(await weave(office, `apply -f ${file()}`)).toContain(`+ ${vps}: approval to publish 81/tcp of h1c1`);
 });

@@ -191,7 +191,7 @@ describe("three homes and a server", () => {
     const names = Array.from({ length: 12 }, (_, at) => `large-${at}`);
     const file = join(labFolder(lab.name), "policies.yaml");
     await writeFile(file, names.map((name) => JSON.stringify(networkPolicy(`default/${name}`, spec))).join("\n---\n"));
-    await weave(left, "policy", "apply", "--timeout=1m", file);
+    await weave(left, "apply", "--timeout=1m", "-f", file);
     await lab.settled(left, right);
     const { policies } = await lab.client(right).call("GET /v1/policy");
     expect(policies.map(({ name }) => name)).toEqual(expect.arrayContaining(names));

@@ -107,11 +107,11 @@ test("the admin refuses what older hosts cannot enforce, names them, and changes
   const mesh = { networks: { extra: {} }, policies: [closeDatabases] };
   const confining = { networks: { extra: {} }, hosts: { h3: { confinement: ["extra", networkOfNewTerm] } } };
   for (const words of [
-    `policy apply ${await fileOf(closeDatabases)}`,
-    `policy apply --dry-run ${await fileOf(closeDatabases)}`,
-    `diff ${await lab.file("mesh.json", JSON.stringify(mesh))}`,
-    `apply ${await lab.file("mesh.json", JSON.stringify(mesh))}`,
-    `apply --trust h3 ${await lab.file("confining.json", JSON.stringify(confining))}`,
+    `apply -f ${await fileOf(closeDatabases)}`,
+    `apply --dry-run -f ${await fileOf(closeDatabases)}`,
+    `diff -f ${await lab.file("mesh.json", JSON.stringify(mesh))}`,
+    `apply -f ${await lab.file("mesh.json", JSON.stringify(mesh))}`,
+    `apply --trust h3 -f ${await lab.file("confining.json", JSON.stringify(confining))}`,
     `host confine h3 weave ${networkOfNewTerm}`,
     `invite --network ${networkOfNewTerm}`,
   ]) {
@@ -126,7 +126,7 @@ test("the admin refuses what older hosts cannot enforce, names them, and changes
 });
 
 test("after an override, an older host closes the policy's namespace and says so", async () => {
-  const { status, stdout, stderr } = await onAdmin(`policy apply --allow-outdated ${await fileOf(closeDatabases)}`);
+  const { status, stdout, stderr } = await onAdmin(`apply --allow-outdated -f ${await fileOf(closeDatabases)}`);
   expect([status === 0, stdout + stderr]).toEqual([false, expect.stringContaining("Upgrade weave on h2")]);
   expect(stdout).toContain("! h2, h3 cannot read policy/shop/databases, and will block all traffic");
   expect(await answering()).toBe("oldBlog friend");
@@ -165,7 +165,7 @@ test("an upgrade reopens the namespace, and a downgrade closes it again", async 
 
 test("a cluster policy closes all containers of older hosts, and its removal still reaches them", async () => {
   await onAdmin("policy rm shop/databases");
-  await onAdmin(`apply --allow-outdated ${await fileOf({ policies: [noTelnet] })}`);
+  await onAdmin(`apply --allow-outdated -f ${await fileOf({ policies: [noTelnet] })}`);
   await soon(answering).toBe("newDb");
   expect(await levelProblem("h3")).toContain("blocks all traffic of its containers.");
   await onAdmin("policy rm no-telnet");
@@ -196,7 +196,7 @@ test("older hosts cut off a host whose terms they cannot read, and a downgraded 
 });
 
 test("a downgraded admin can remove a policy that it cannot read", async () => {
-  await onAdmin(`policy apply --allow-outdated ${await fileOf(closeDatabases)}`);
+  await onAdmin(`apply --allow-outdated -f ${await fileOf(closeDatabases)}`);
   await switchRelease(lab.name, "h1", releases.current);
   await soon(answering).toBe("oldBlog friend");
   expect(await lab.says("h1", "weave policy ls")).toContain("shop/databases");

@@ -115,7 +115,7 @@ describe("a bridged mesh with all features", () => {
     const weave = (...words: string[]) => lab.ok("h1", "weave", ...words);
     const netns = lab.containers().find(({ name }) => name === "h1c2")?.netns ?? "";
     await weave("attach", "--label", "app=web", netns);
-    await weave("policy", "apply", fileURLToPath(new URL("../../policy/deny-web.yaml", import.meta.url)));
+    await weave("apply", "-f", fileURLToPath(new URL("../../policy/deny-web.yaml", import.meta.url)));
     await weave("network", "add", "db");
     await weave("expose", "--network", "db");
     await weave("route", "add", "192.168.5.0/24");

@@ -31,7 +31,7 @@ async function expectWorking(...hosts: string[]): Promise<void> {
 
 test("a policy of the first admin reaches all hosts", async () => {
   phrase = (await lab.ok("h1", "cat", "/var/lib/weave/recovery-phrase")).trim();
-  await weave("h1", "policy", "apply", policy);
+  await weave("h1", "apply", "-f", policy);
   await lab.settled();
   for (const host of ["h2", "h3", "h4"]) expect(await weave(host, "policy", "list")).toContain("deny-web");
 });

@@ -53,7 +53,7 @@ test("a policy that names a host refuses the same labels on another one", async 
   await weave(office, "route", "add", siteNetwork);
   await weave(vps, "route", "approve", office, siteNetwork);
   await writeFile(`${stateOfVps()}.json`, JSON.stringify(policy));
-  await weave(vps, "policy", "apply", `${stateOfVps()}.json`);
+  await weave(vps, "apply", "-f", `${stateOfVps()}.json`);
   const asSite = ["--namespace=shop", "--label=app=site"];
   db = await attach(office, "shop_back", "db", "--namespace=shop", "--label=app=db");
   [shop, cache, spy] = await Promise.all([

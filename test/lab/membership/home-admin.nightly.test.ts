@@ -49,7 +49,7 @@ test("the confined server can continue with the guides on WireGuard and on an ap
   await sh(vps, "weave route accept 192.168.5.0/24");
   await soon(vps, "weave route ls").toMatch(/^192\S+ +office +active/m);
   const file = fileURLToPath(new URL("../../../docs/guides/application/mesh.yaml", import.meta.url));
-  await sh(home, `weave apply ${file} --trust vps --trust office`);
-  await sh(vps, `weave apply ${file}`);
+  await sh(home, `weave apply -f ${file} --trust vps --trust office`);
+  await sh(vps, `weave apply -f ${file}`);
   expect(await sh(vps, "weave discovery show weave")).toMatch(/home.*office|office.*home/s);
 }, 120_000);

@@ -133,7 +133,7 @@ test("a denial by a policy gets the remedy of weave policy explain", async () =>
   await start("shut", "-l app=shut");
   await start("client", "");
   const policy = JSON.stringify(networkPolicy("default/shut", selecting("shut")));
-  await sh("h1", `weave policy apply ${await lab.file("shut.json", policy)}`);
+  await sh("h1", `weave apply -f ${await lab.file("shut.json", policy)}`);
   await lab.attempt("h1", "docker exec client nc -w 1 shut 80");
   const [remedy = "none"] = await remediesFor("client");
   expect(await lab.says("h1", "weave policy explain client shut:80")).toContain(`. ${remedy}`);

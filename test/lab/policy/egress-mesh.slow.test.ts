@@ -51,7 +51,7 @@ test("weave diff lists the recorded connections that a new list would deny, also
   await soon(() => sh("h2", "weave flows short")).toContain("other.example.org");
   await sh("h2", "docker rm -f short");
 
-  const plan = await says("h1", `weave diff ${await fileWith("{ egress: [api.example.com:80] }")}`);
+  const plan = await says("h1", `weave diff -f ${await fileWith("{ egress: [api.example.com:80] }")}`);
   expect(plan).toContain("+ allowlist of the network ci [api.example.com:80]\nwould deny 3 of");
   for (const row of ["job1 +old", "job2 +old", "short \\(ended\\) +other"])
     expect(plan).toMatch(new RegExp(`${row}\\.example\\.org +tcp/80 .*allowlist of network ci \\(mesh\\)`));
@@ -59,7 +59,7 @@ test("weave diff lists the recorded connections that a new list would deny, also
 });
 
 test("the list binds the running containers of both hosts, which still reach each other by name", async () => {
-  expect(await sh("h1", `weave apply ${lab.folder}/mesh.yaml`)).toMatch(/denies 3 of.*enforced on 2 of 2 hosts$/s);
+  expect(await sh("h1", `weave apply -f ${lab.folder}/mesh.yaml`)).toMatch(/denies 3 of.*enforced on 2 of 2 hosts$/s);
   for (const host of hosts) await expectRestricted(host);
   expect(await onBoth("api.example.com")).toEqual([true, true]);
   expect(await onBoth("api.example.com:81")).toEqual([false, false]);
@@ -79,7 +79,7 @@ test("a new container is bound from its first instruction, and the others reach 
 test("a member can neither change the list nor widen it with lists of its own", async () => {
   for (const command of [`add ${mesh} ${forbidden.ipv4}`, `rm ${mesh} api.example.com:80`, "unrestrict ci"])
     expect(await says("h2", `weave egress ${command}`)).toMatch(/Run the command on h1 \(NOT_AN_ADMIN\)/);
-  await sh("h2", `weave apply --prune ${await fileWith(`{ egress: [${forbidden.ipv4}] }`)}`);
+  await sh("h2", `weave apply --prune -f ${await fileWith(`{ egress: [${forbidden.ipv4}] }`)}`);
   const wide = `api.example.com '*.example.net' ${forbidden.ipv4} ${forbidden.lan}`;
   await run("h2", "wide", "--network ci -l weave.egress=");
   expect(await says("h2", `weave egress add wide ${wide}`)).toContain("network ci (mesh) applies too");

@@ -38,11 +38,11 @@ beforeAll(async () => {
 test("a mesh without restrictions has no report", async () => {
   await soon(open).toBe("h2,h3,h4,h5");
   expect(await sh("h1", "weave status")).not.toContain("Restrictions");
-  expect((await attempt("h1", `weave policy apply --timeout soon ${policyFile}`)).status).toBe(2);
+  expect((await attempt("h1", `weave apply --timeout soon -f ${policyFile}`)).status).toBe(2);
   expect(await sh("h1", "weave policy ls")).toBe("no policies");
 });
 
-test("policy apply counts exactly the hosts that drop the packets, and says what to do about the others", async () => {
+test("apply counts exactly the hosts that drop the packets, and says what to do about the others", async () => {
   // h4 accepts the recovery key of h2, and misses the later one of h1. So it takes only h2 for an admin.
   for (const [admin, others] of [
     ["h2", ["h1", "h3", "h4", "h5"]],
@@ -53,7 +53,7 @@ test("policy apply counts exactly the hosts that drop the packets, and says what
   }
   lock = await lockTables(lab, "h3", ["inet weave_policy"]);
   await lab.lab("kill", "h5", "--host");
-  const { status, stdout, stderr } = await attempt("h1", `weave policy apply --timeout 15s ${policyFile}`);
+  const { status, stdout, stderr } = await attempt("h1", `weave apply --timeout 15s -f ${policyFile}`);
   expect(stdout).toMatch(/^enforced on 2 of 5 hosts\n +! h3 has failed .*weave_policy.*\n +! h4 .*\n +h5 is offline/m);
   expect(stderr).toMatch(/waiting up to \d+ s for .*h4.*not enforced on h3, h4\. .*NOT_ENFORCED/s);
   expect(status).toBe(1);
@@ -94,8 +94,8 @@ test("a host that is being confined is not awaited, and one whose router is sile
 test("a mesh file that confines a host still reports that the host does not enforce the policies", async () => {
   const confined = { confinement: ["weave"] };
   const file = await lab.file("mesh.yaml", JSON.stringify({ hosts: { h3: confined, h33: confined } }));
-  expect((await attempt("h1", `weave diff ${file}`)).stderr).toMatch(/restrictions are not confirmed by .*h3/);
-  const { status, stdout, stderr } = await attempt("h1", `weave apply ${file}`);
+  expect((await attempt("h1", `weave diff -f ${file}`)).stderr).toMatch(/restrictions are not confirmed by .*h3/);
+  const { status, stdout, stderr } = await attempt("h1", `weave apply -f ${file}`);
   expect(stdout).toMatch(/h3: confinement.*! h3 has failed/s);
   expect(stderr).toContain("this confinement has no effect until a host joins as h33");
   expect([status, await open()]).toEqual([1, "h3"]);
@@ -104,8 +104,8 @@ test("a mesh file that confines a host still reports that the host does not enfo
 test("an offline host fails a command only with --wait-offline, and the admin notices when it has caught up", async () => {
   await lock.stop();
   await soon(open).toBe("");
-  expect(await sh("h1", `weave policy apply ${policyFile}`)).toContain("enforced on 4 of 5 hosts");
-  const strict = await attempt("h1", `weave policy apply --wait-offline --timeout 1s ${policyFile}`);
+  expect(await sh("h1", `weave apply -f ${policyFile}`)).toContain("enforced on 4 of 5 hosts");
+  const strict = await attempt("h1", `weave apply --wait-offline --timeout 1s -f ${policyFile}`);
   expect(strict).toMatchObject({ status: 1, stderr: expect.stringContaining("not enforced on h5.") });
   await labStart(lab.name, "h5");
   await soon(known).toBe("h1 ok, h2 ok, h3 ok, h4 ok, h5 ok");

@@ -270,7 +270,7 @@ test("weave status prints a rule that opens a closed published port, and not to 
     "open.yaml",
     `${head}\nspec: { policyTypes: [Ingress, Egress], ingress: [${rules.join(", ")}] }`,
   );
-  await lab.ok("h1", "weave", "policy", "apply", file);
+  await lab.ok("h1", "weave", "apply", "-f", file);
   await lab.settled();
   for (const host of hosts) await soon(() => status(host)).not.toContain("closes the published port");
   const isVisit = ({ kind, from }: Question) => kind === "a published port" || from === "127.0.0.1";
@@ -318,7 +318,7 @@ test("the guide's policy for a proxy admits visitors, and lets it reach only its
     .replace("app: proxy", "app: a, weave.host: h1");
   const file = await lab.file("proxy.yaml", inLab.replaceAll("home", "h2").replace(/port: (80|443)/g, "port: 81"));
   await replacePolicies([]);
-  await lab.ok("h1", "weave", "policy", "apply", file);
+  await lab.ok("h1", "weave", "apply", "-f", file);
   applied = ["n0/proxy"];
   const { ipv4, egressAddress } = box("web1");
   const cases = [

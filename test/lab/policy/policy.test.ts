@@ -19,8 +19,7 @@ let [db, web, other, free] = [] as unknown as [Box, Box, Box, Box];
 
 const admitting = (...ingress: object[]) => networkPolicy("shop/db", { ...selecting("db"), ingress });
 const onlyWeb = admitting({ from: [selecting("web")] });
-const applyFile = async (text: string, host = "h1") =>
-  says(host, `weave policy apply ${await lab.file("db.yaml", text)}`);
+const applyFile = async (text: string, host = "h1") => says(host, `weave apply -f ${await lab.file("db.yaml", text)}`);
 const applyFromGuide = (word: string) => applyFile(guide.find(({ text }) => text.includes(word))?.text ?? "");
 const explain = (from: string, to: string) => says("h1", `weave policy explain ${from} ${to}`);
 
@@ -79,6 +78,24 @@ test("only an admin applies a policy, and it holds on all hosts, also after a re
   await soon(welcome).toBe("web");
   expect(await says("h2", "weave policy rm shop/db")).toContain("not an admin");
   expect(await pings(poser, db.address)).toBe(false);
+});
+
+test("weave diff compares manifests, and --json has the same fields as for a mesh file", async () => {
+  const same = await lab.file("same.json", JSON.stringify(onlyWeb));
+  const added = await lab.file("added.json", JSON.stringify(networkPolicy("shop/idle", selecting("nothing"))));
+  expect(await lab.attempt("h1", `weave diff -f ${same}`)).toMatchObject({ status: 0, stdout: "" });
+  const differing = await lab.attempt("h1", `weave diff -f ${same} ${added}`);
+  expect(differing).toMatchObject({ status: 1, stdout: expect.stringMatching(/^\+ policy shop\/idle\n/) });
+  // The change affects no recorded connection, which is all that the status of a dry run tells.
+  const mesh = await lab.file("mesh.json", JSON.stringify({ networks: { spare: {} } }));
+  const fields = ["changed", "changes", "connections", "waiting", "untrusted", "warnings"];
+  for (const file of [added, mesh]) {
+    const plan = JSON.parse(await sh("h1", `weave apply --dry-run --json -f ${file}`));
+    expect([plan.changed, Object.keys(plan)]).toEqual([true, fields]);
+  }
+  expect(Object.keys(JSON.parse(await sh("h1", `weave apply --json -f ${same}`))).toSorted()).toEqual(
+    [...fields, "enforcement"].toSorted(),
+  );
 });
 
 test("a forged packet from outside the mesh opens no connection past a policy", async () => {
@@ -237,7 +254,7 @@ test("the admin learns which hosts enforce a policy, and why the others do not",
     stderr: expect.stringMatching(/^weave: waiting, because /),
   });
 
-  const refused = await lab.attempt("h1", `weave policy apply ${await lab.file("db.yaml", JSON.stringify(onlyWeb))}`);
+  const refused = await lab.attempt("h1", `weave apply -f ${await lab.file("db.yaml", JSON.stringify(onlyWeb))}`);
   expect(refused).toMatchObject({
     status: 1,
     stdout: expect.stringMatching(/^enforced on 2 of 3 hosts\n +! h2 has failed .*weave_policy/m),

@@ -143,7 +143,7 @@ test("flows name the service and its replicas, and the suggested policies keep t
   const file = `${lab.folder}/suggested.yaml`;
   const suggested = await sh("h1", `weave policy suggest | tee ${file}`);
   expect(suggested).not.toContain("247.67");
-  await sh("h1", `weave policy apply ${file}`);
+  await sh("h1", `weave apply -f ${file}`);
   await lab.settled();
   expect([await answers(client, web), await answers(blue, green.address)]).toEqual(["blue,green", "-"]);
   const { policies } = await lab.client("h1").call("GET /v1/policy");

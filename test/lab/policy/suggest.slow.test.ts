@@ -103,14 +103,14 @@ test("the suggestion and the dry run print what the guide shows", async () => {
   await soon(async () => missingFrom(await suggested(), "suggested-app")).toEqual([]);
   for (const host of hosts) expect(await suggested()).toMatch(new RegExp(`^# .*${host}.* watched for \\d`, "m"));
 
-  expect(await lab.says("h1", inFolder("weave policy apply --dry-run shop.yaml"))).toMatch(/would deny 1 of.* icmp /s);
-  const tried = await attempt("h1", inFolder("sed s/5432/5433/ shop.yaml | weave policy apply --dry-run -"));
+  expect(await lab.says("h1", inFolder("weave apply --dry-run -f shop.yaml"))).toMatch(/would deny 1 of.* icmp /s);
+  const tried = await attempt("h1", inFolder("sed s/5432/5433/ shop.yaml | weave apply --dry-run -f -"));
   expect([tried.status, missingFrom(tried.stdout, "DENIED BY")]).toEqual([1, []]);
   expect((await lab.client("h1").call("GET /v1/policy")).policies).toEqual([]);
 });
 
 test("after apply, new containers make each connection that was seen, and no other", async () => {
-  expect(await sh("h1", inFolder("weave policy apply shop.yaml"))).toMatch(/the change denies 1 of.* icmp /s);
+  expect(await sh("h1", inFolder("weave apply -f shop.yaml"))).toMatch(/the change denies 1 of.* icmp /s);
   const label = /weave\.egress=(\S+)/.exec(await sh("h1", inFolder("cat shop.yaml")))?.[1];
   expect(label).toBe("db:5432,api.example.com:80");
   const before = await addresses();
@@ -144,6 +144,6 @@ test("a host that does not answer is named, the exit status says so, and the out
   const { status, stdout, stderr } = await attempt("h1", inFolder("weave policy suggest shop"));
   expect([status, stderr]).toEqual([6, expect.stringContaining("h3 did not answer")]);
   expect(stdout).toMatch(/^# INCOMPLETE: h3 did not answer/m);
-  const applied = await sh("h1", `weave policy apply ${await lab.file("partial.yaml", stdout)}`);
+  const applied = await sh("h1", `weave apply -f ${await lab.file("partial.yaml", stdout)}`);
   expect(applied).toMatch(/^(~ policy shop\/suggested-|Nothing to change).*not checked: h3 did not answer/ms);
 });

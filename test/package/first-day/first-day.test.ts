@@ -109,7 +109,7 @@ async function replace(host: string): Promise<void> {
 async function expectNoDifference(): Promise<void> {
   for (const host of ["vps", "home", "office"])
     await soon(async () =>
-      expect(JSON.parse(await on(host, "weave diff mesh.yaml --prune --json"))).toMatchObject({
+      expect(JSON.parse(await on(host, "weave diff -f mesh.yaml --prune --json"))).toMatchObject({
         changes: [],
         waiting: [],
       }),

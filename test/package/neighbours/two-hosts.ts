@@ -78,7 +78,7 @@ export class TwoHosts {
 
   async createMesh(): Promise<void> {
     await this.on("vps", "weave launch --ipv6; rm /var/lib/weave/recovery-phrase; weave route add default");
-    await this.on("vps", `echo '${policy}' >web.json; weave policy apply web.json`);
+    await this.on("vps", `echo '${policy}' >web.json; weave apply -f web.json`);
     await this.on("home", `${/weave join \S+/.exec(await this.on("vps", "weave invite"))?.[0]} --ipv6`);
     await Promise.all(bothHosts.map((host) => this.#startContainers(host)));
     await this.on("home", `${container("crawler")} -l weave.route=default --dns 169.254.67.83 ${pinging(witness)}`);

@@ -132,7 +132,7 @@ cat >user-data <<'END'\n${await computer("home").ok("cat user-data")}END`;
     const app = (name: string) => ({ podSelector: { matchLabels: { app: name } } });
     const spec = { ...app("legacy"), ingress: [{ from: [app("files")] }] };
     const policy = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata: { name: "legacy" }, spec };
-    await computer("home").ok(`echo '${JSON.stringify(policy)}' >policy.yaml && weave policy apply policy.yaml`);
+    await computer("home").ok(`echo '${JSON.stringify(policy)}' >policy.yaml && weave apply -f policy.yaml`);
     await soon(() => inClient("curl -sS -m 5 legacy")).toMatch(/curl: \((7|28)\)/);
     await follow("Use them by name");
   });
