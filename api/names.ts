@@ -72,7 +72,12 @@ export const NameRequest = v.object({
 });
 
 export const RemoveNamesRequest = v.object({
-  container: NameRequest.entries.container,
+  container: v.optional(
+    about(
+      word,
+      "As in `POST /v1/containers`, or `weave:extern` for the names that belong to no container. If absent, the request applies to the latter, and to every container to which a user has given `name`.",
+    ),
+  ),
   name: v.optional(word),
   addresses: v.optional(about(requestListOf(word), "Only these addresses of the names."), []),
 });

@@ -5482,7 +5482,8 @@ paths:
         - name: container
           in: query
           required: false
-          description: As in `POST /v1/containers`. If absent, the name belongs to no container.
+          description: As in `POST /v1/containers`, or `weave:extern` for the names that belong to no container. If absent, the
+            request applies to the latter, and to every container to which a user has given `name`.
           schema: {type: string, minLength: 1, maxLength: 4096}
         - name: name
           in: query
@@ -8453,7 +8454,8 @@ components:
           type: string
           minLength: 1
           maxLength: 4096
-          description: As in `POST /v1/containers`. If absent, the name belongs to no container.
+          description: As in `POST /v1/containers`, or `weave:extern` for the names that belong to no container. If absent, the
+            request applies to the latter, and to every container to which a user has given `name`.
         name: {type: string, minLength: 1, maxLength: 4096}
         addresses:
           type: array

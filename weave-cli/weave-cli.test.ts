@@ -84,6 +84,7 @@ test("a label takes one word, so that the container may follow", () => {
 
 test.for([
   ["route approve 192.168.5.0/24 office", "weave route approve office 192.168.5.0/24"],
+  ["dns add 192.0.2.7 printer", "weave dns add NAME 192.0.2.7"],
   ["route revoke --use default vps", "weave route revoke --use vps default"],
 ] as const)("weave %s shows the right order of its arguments", ([line, remedy]) => {
   const weave = fileURLToPath(new URL("../weave", import.meta.url));

@@ -89,6 +89,12 @@ export class ContainerNames {
     return owner.startsWith(hostsPrefix) ? this.#stored.of(owner) : this.rowsOf(owner).flatMap(({ names }) => names);
   }
 
+  /** Returns the ids of the containers to which a user has given this name. O(containers on this host). */
+  containersGiven(name: string): readonly string[] {
+    const isGiven = (entry: RowName) => entry.name === name && entry.source === "user";
+    return [...new Set(this.#deps.table.all().flatMap((row) => (row.names.some(isGiven) ? idOf(row) : [])))];
+  }
+
   rowsOf(container: string): readonly EndpointRow[] {
     return this.#deps.table.all().filter((row) => idOf(row) === container);
   }
@@ -114,12 +120,18 @@ export class ContainerNames {
 
   /**
    * Removes all names of the owner, or only `name`. If `addresses` is not empty, removes only these addresses from the
-   * names. Returns how many names changed.
+   * names. If `source` is given, names from other sources stay. Returns how many names changed.
    */
-  async remove(owner: string, name: string | undefined, addresses: readonly string[]): Promise<number> {
+  async remove(
+    owner: string,
+    name: string | undefined,
+    addresses: readonly string[],
+    source?: RowName["source"],
+  ): Promise<number> {
     const changed = new Set<string>();
     await this.#change(owner, (names, row) =>
       names.flatMap((entry) => {
+        if (entry.source !== (source ?? entry.source)) return entry;
         const { network, addresses: present } = entry.given ?? { ...row, addresses: row ? addressesOn(row) : [] };
         const left = addresses.length === 0 ? [] : present.filter((address) => !addresses.includes(address));
         if (entry.name !== (name ?? entry.name) || (addresses.length > 0 && left.length === present.length))

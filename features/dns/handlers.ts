@@ -89,10 +89,18 @@ async function remove(
   const addresses = given.map(checkedAddress);
   if (container === undefined && name === undefined && addresses.length === 0)
     throw missing("name", "container, name or addresses");
-  const { id } = await ownerOf(platform, container);
-  const before = new Set(own.of(id).map((removed) => removed.name));
-  const changed = (await own.remove(id, name && checkedName(name, own.domain), addresses)) > 0;
-  for (const former of changed ? before : []) await names.revokeOwn(former);
+  const whole = name && checkedName(name, own.domain);
+  const containers = container === undefined && whole ? own.containersGiven(whole) : [];
+  const owners = [(await ownerOf(platform, container)).id, ...containers];
+  // A container keeps the names from its runtime and its labels, unless the request names the container.
+  const source = container === undefined ? "user" : undefined;
+  let changed = false;
+  for (const id of owners) {
+    const before = new Set(own.of(id).map((removed) => removed.name));
+    if ((await own.remove(id, whole, addresses, source)) === 0) continue;
+    changed = true;
+    for (const former of before) await names.revokeOwn(former);
+  }
   return { changed };
 }
 

@@ -11,7 +11,7 @@ export function addCommands(program: Command): void {
     details: "Containers get their names automatically. Use these commands for further names.",
     examples: [
       ["dns ls", ""],
-      ["dns add web --name www", ""],
+      ["dns add www web", ""],
     ],
   }).enablePositionalOptions();
 
@@ -22,34 +22,33 @@ export function addCommands(program: Command): void {
   }).action(lazily(async () => (await import("../networks/dns.ts")).list));
 
   command(dns, {
-    usage: "add [words...]",
+    usage: "add <name> <target...>",
     summary: "Add a DNS name for a container or for addresses",
     details:
-      "Without ADDRESS: all addresses of the container. Without --name: the container's name. If this host is not an admin, a wildcard or an address outside the mesh needs weave dns approve first.",
+      "NAME is a name such as db or db.weave.internal. TARGET is one container, or one or more addresses. If you give both, the name resolves only to these addresses, and is removed with the container. If this host is not an admin, a wildcard or an address outside the mesh needs weave dns approve first.",
     examples: [
-      ["dns add web --name www", "www.weave.internal"],
-      ["dns add 192.0.2.7 --name printer", "for a machine outside the mesh"],
-      ["dns add web --name '*.apps'", "all names below apps.weave.internal"],
-      ["dns add web --service http=8080", "an SRV record: _http._tcp.web"],
+      ["dns add www web", "www.weave.internal, for the container web"],
+      ["dns add printer 192.0.2.7", "for a machine outside the mesh"],
+      ["dns add '*.apps' web", "all names below apps.weave.internal"],
+      ["dns add www web --service http=8080", "an SRV record: _http._tcp.www"],
     ],
   })
-    .usage("[options] [ADDRESS...] [CONTAINER]")
-    .option("--name <NAME>", "the name, such as db or db.weave.internal")
     .option("--service <NAME=PORT>", "a service and its port, such as http=8080 or dns/udp=53; repeatable", repeated)
     .action(lazily(async () => (await import("../networks/dns.ts")).add));
 
   command(dns, {
-    usage: "rm [words...]",
+    usage: "rm <name>",
     summary: "Remove DNS names that this host added",
     details:
-      "Without --name, removes all names of the container. With ADDRESS, removes only these addresses from the names.",
+      "Removes names that were added on this host with weave dns add or weave attach --name. To remove a name that a container got automatically or from a label, use --container.",
     examples: [
-      ["dns rm web --name www", ""],
-      ["dns rm 192.0.2.7", ""],
+      ["dns rm www", ""],
+      ["dns rm www --container web", "other containers keep the name"],
+      ["dns rm printer --address 192.0.2.7", "the name keeps its other addresses"],
     ],
   })
-    .usage("[options] [ADDRESS...] [CONTAINER]")
-    .option("--name <NAME>", "only this name")
+    .option("--container <CONTAINER>", "remove the name only from this container")
+    .option("--address <ADDRESS>", "remove only this address from the name; repeatable", repeated)
     .action(lazily(async () => (await import("../networks/dns.ts")).remove));
 
   command(dns, {
@@ -60,7 +59,7 @@ export function addCommands(program: Command): void {
     examples: [
       ["dns approve server '*.apps'", ""],
       ["dns approve server xmpp.meet.jitsi", "a container's alias outside the mesh's domain"],
-      ["dns approve office printer", "then, on office: weave dns add 192.0.2.7 --name printer"],
+      ["dns approve office printer", "then, on office: weave dns add printer 192.0.2.7"],
     ],
   }).action(lazily(async () => (await import("../networks/dns.ts")).approve));
 

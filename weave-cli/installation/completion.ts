@@ -87,7 +87,9 @@ export async function candidatesFor(program: Command, words: readonly string[]):
     return fitting(command.options.flatMap(({ long, hidden }) => (hidden ? [] : (long ?? []))).concat("--help"));
   const shown = command.commands.length > 0 ? command.createHelp().visibleCommands(command) : [];
   if (shown.length > 0) return fitting(shown.map((child) => child.name()).filter((name) => name !== "help"));
-  const argument = command.registeredArguments[0]?.name() ?? "";
+  // The name in `weave dns add NAME TARGET` is new, so only its target can be completed.
+  const isTarget = command.parent?.name() === "dns" && command.name() === "add" && words.length > 3;
+  const argument = isTarget ? "container" : (command.registeredArguments[0]?.name() ?? "");
   const list = command.parent?.name() === "publish" && argument === "container" ? containersOfMesh : known[argument];
   return fitting((await list?.().catch(fallBackTo([], "completion-offers-nothing"))) ?? []);
 }

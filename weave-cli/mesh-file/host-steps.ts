@@ -3,7 +3,7 @@ import type { MemberView } from "../../api/members.ts";
 import type { HostSettings } from "../../api/mesh-file.ts";
 import { usableNetworks } from "../../api/network-limit.ts";
 import { cidrContains, parseCidr } from "../../base/address.ts";
-import { exposedOwner } from "../../features/containers/owners.ts";
+import { exposedOwner, externOwner } from "../../features/containers/owners.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";
 import { mappingText, overlap, portsText, readPorts } from "../../features/publish/ports.ts";
 import { type Call, call } from "../plan/call.ts";
@@ -156,7 +156,8 @@ function nameSteps(planning: HostPlanning, { names }: HostSettings): Planned {
   const removed = names.flatMap(({ name, addresses: present }) => {
     const addresses = lacking(present, wanted.get(name) ?? (prune ? [] : present));
     if (addresses.length === 0) return [];
-    return remove(["names"], settingOf(name, addresses), call("DELETE /v1/names", { name, addresses }));
+    const request = call("DELETE /v1/names", { container: externOwner, name, addresses });
+    return remove(["names"], settingOf(name, addresses), request);
   });
   const added = [...wanted].flatMap(([name, given]) => {
     const present = names.flatMap((known) => (known.name === name ? known.addresses : []));

@@ -16,9 +16,14 @@ import { hasName } from "./services-text.ts";
 
 export interface NameOptions {
   readonly json?: boolean;
-  readonly name?: string;
   /** Services for SRV records, each in the form `http=8080` or `dns/udp=53`. */
   readonly service?: readonly string[];
+}
+
+interface RemoveOptions {
+  readonly json?: boolean;
+  readonly container?: string;
+  readonly address?: readonly string[];
 }
 
 export interface LookupOptions {
@@ -26,17 +31,25 @@ export interface LookupOptions {
   readonly network?: string;
 }
 
-export async function add(words: readonly string[], { json = false, name, service }: NameOptions): Promise<void> {
+export async function add(
+  name: string,
+  targets: readonly string[],
+  { json = false, service }: NameOptions,
+): Promise<void> {
   const services = service && Object.fromEntries(service.map(splitService));
-  const registered = await new WeaveClient().call("POST /v1/names", { ...requestOf(words, name), services });
+  const registered = await new WeaveClient().call("POST /v1/names", { ...requestOf(name, targets), services });
   print({ json }, registered, (view) => `${view.name} ${view.addresses.join(" ")}`);
   if (!json) for (const warning of registered.warnings) note(`weave: warning: ${warning}`);
 }
 
-export async function remove(words: readonly string[], { json = false, name }: NameOptions): Promise<void> {
-  const answer = await new WeaveClient().call("DELETE /v1/names", requestOf(words, name));
+export async function remove(name: string, { json = false, container, address }: RemoveOptions): Promise<void> {
+  if (isAddress(name))
+    throw invalidField("name", `${name} is an address, not a name. Run: weave dns rm NAME --address ${name}`);
+  const answer = await new WeaveClient().call("DELETE /v1/names", { name, container, addresses: address });
   print({ json }, answer, ({ changed }) =>
-    changed ? "" : "this host has no such name; weave dns ls shows the host of each",
+    changed
+      ? ""
+      : `found no matching record of ${name} that was added on this host; weave dns ls shows the host of each name`,
   );
 }
 
@@ -157,13 +170,21 @@ function namesText({ domain, listening, failures, upstream, names, approvals }: 
   ].join("\n");
 }
 
-/** Builds the request from arguments of the form `[ADDRESS...] [CONTAINER]`. @throws API_REQUEST_INVALID */
-function requestOf(words: readonly string[], name: string | undefined): NameRequest {
-  const isAddress = (word: string) => isIp(ipOf(word));
-  const addresses = words.filter(isAddress);
-  const others = words.filter((word) => !isAddress(word));
+function isAddress(word: string): boolean {
+  return isIp(ipOf(word));
+}
+
+/** Builds the request from the arguments of `weave dns add`. @throws API_REQUEST_INVALID */
+function requestOf(name: string, targets: readonly string[]): NameRequest {
+  const addresses = targets.filter(isAddress);
+  const others = targets.filter((word) => !isAddress(word));
+  if (isAddress(name))
+    throw invalidField("name", `the name comes first. Run: weave dns add NAME ${[name, ...addresses].join(" ")}`);
   if (others.length > 1)
-    throw invalidField("container", `${others[0]} is not a valid address. Only the last word can be a container`);
+    throw invalidField(
+      "container",
+      `${others.join(" and ")} are not addresses, and only one target can be a container`,
+    );
   return { container: others[0], name, ...(addresses.length > 0 && { addresses }) };
 }
 

@@ -118,7 +118,7 @@ describe("a friend", () => {
   test("reaches the shared service, and nothing else", { timeout: 600_000 }, async () => {
     await Promise.all(Object.values(hosts).map((host) => lab.startDocker(host)));
     await sh("h1", "weave launch; weave expose; weave route add 10.99.7.0/24; weave dns approve h1 printer");
-    await sh("h1", "weave dns add 10.99.7.50 --name printer; weave apply -f test/policy/deny-web.yaml");
+    await sh("h1", "weave dns add printer 10.99.7.50; weave apply -f test/policy/deny-web.yaml");
     for (const name of ["web", "db"]) await sh("h1", `docker run -d --network weave ${dns} --name ${name} ${server}`);
     const addressOf = (name: string) => sh("h1", `weave dns lookup ${name}`);
     const [db, home] = [await addressOf("db"), await addressOf("h1")];

@@ -46,7 +46,7 @@ beforeAll(async () => {
 
 test("names separate networks, a hidden host and an unapproved route, and resolves names as the source does", async () => {
   await sh("h2", `weave route add ${siteNetwork}; weave network add shop`);
-  await sh("h1", `weave dns add ${machine} --name printer`);
+  await sh("h1", `weave dns add printer ${machine}`);
   const db = await lab.attach("h2", "--network=shop --name=h2c1 --name=db");
   await lab.settled();
   expect(await lab.known("h1", "db")).not.toBe("");

@@ -221,22 +221,19 @@ test("a member's wildcards and outside addresses count with an approval of that 
   const many = Array.from({ length: 50 }, (_, at) => `192.0.2.${at}`);
   const count = async () => (await dig("many.weave.internal")).split("\n").length;
   for (const name of ["many", "*.apps"]) await approveName(lab, "h2", name);
-  await says("h3", "weave dns add 192.0.2.200 --name many");
-  await says("h2", "weave dns add 192.0.2.201 --name many2 || true; weave dns add 192.0.2.202 --name '*.apps2'");
-  await sh(
-    "h2",
-    `weave dns add 192.0.2.99 --name '*.apps' --service http=8080; weave dns add ${many.join(" ")} --name many`,
-  );
+  await says("h3", "weave dns add many 192.0.2.200");
+  await says("h2", "weave dns add many2 192.0.2.201 || true; weave dns add '*.apps2' 192.0.2.202");
+  await sh("h2", `weave dns add '*.apps' 192.0.2.99 --service http=8080; weave dns add many ${many.join(" ")}`);
   await lab.settled("h1", "h2", "h3");
   expect(await count()).toBe(50);
   expect(await dig("many2.weave.internal x.apps2.weave.internal xapps.weave.internal")).toBe("");
   expect(await whole("+ignore +bufsize=700 many.weave.internal")).toMatch(/flags: qr aa tc rd ra/);
   expect(await dig("x.apps.weave.internal")).toBe("192.0.2.99");
   expect(await dig("_http._tcp.x.apps.weave.internal SRV")).toBe("0 0 8080 x.apps.weave.internal.");
-  await sh("h2", "weave dns rm 192.0.2.7 --name many");
+  await sh("h2", "weave dns rm many --address 192.0.2.7");
   await lab.settled();
   expect(await count()).toBe(49);
-  await sh("h2", "weave dns rm --name many");
+  await sh("h2", "weave dns rm many");
   await lab.settled();
   expect(await dig("many.weave.internal")).toBe("");
 });

@@ -52,7 +52,7 @@ describe.each([20, 28] as const)("Docker %i", (release) => {
   test("a client of the service address gets no IPv6 address, and SRV records lead to the service address", async () => {
     const client = await lab.attach("h1");
     const dig = (member: typeof client | string, words: string) => lab.sh(member, `dig @169.254.67.83 ${words}`);
-    await sh("weave dns add open --name web --service http=80");
+    await sh("weave dns add web open --service http=80");
     await lab.settled("h1");
     expect(await dig("h1", "+short AAAA web")).toMatch(/^fd/);
     expect(await dig(client, "+short AAAA web")).toBe("");

@@ -85,7 +85,7 @@ test("with its state and logs on a full disk a router answers new names, restart
     };
     await lab.client("h1").call("POST /v1/policy/objects", { manifests: [manifest] });
   }
-  await lab.ok("h1", "weave", "dns", "add", lab.address("h1c1"), "--name=late");
+  await lab.ok("h1", "weave", "dns", "add", "late", lab.address("h1c1"));
   await finds("h3c1", "late", lab.address("h1c1"));
   await expect(allocate("h3", "more")).rejects.toMatchObject({ code: "STORE_FULL" });
   expect((await statusOf("h3")).router.pid).toBe(pid);

@@ -92,7 +92,7 @@ test("the commands name the other policy domains, and say which one decides", as
     /^it is unknown whether .*\(cluster_policies\): .* the cluster red,/s,
   );
   expect(await explain("h2", "shop/web")).toMatch(/may connect to \S+@h1 .* shop\/db ingress 1 allows it/s);
-  expect(await says("h2", `weave dns add ${at("db@red").address} --name=db`)).toContain("has no names in the mesh");
+  expect(await says("h2", `weave dns add db ${at("db@red").address}`)).toContain("has no names in the mesh");
   expect(await says("h1", `weave trace ${at("web@h1").path} ${at("db@blue").address}:80`)).toContain(
     "follows the policies of the cluster blue",
   );

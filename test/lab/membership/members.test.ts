@@ -52,14 +52,14 @@ test("a member adds a wildcard or an outside address only with an admin's approv
   const add = (...words: string[]) => tries("h2", "dns-add", ...words);
   const found = async () => (await lab.exec("h3", "weave", "dns-lookup", "printer.weave.internal")).stdout;
   const refusal = (text: string) => failure(5, text);
-  expect(await add(lab.address("h2c1"), "--name", "*.apps")).toMatchObject(refusal("it is a wildcard"));
-  expect(await add(lab.address("h1c1"), "--name", "web")).toMatchObject(refusal("does not own the address"));
-  const { stderr } = await add("192.0.2.7", "--name", "printer");
+  expect(await add("*.apps", lab.address("h2c1"))).toMatchObject(refusal("it is a wildcard"));
+  expect(await add("web", lab.address("h1c1"))).toMatchObject(refusal("does not own the address"));
+  const { stderr } = await add("printer", "192.0.2.7");
   const remedy = /weave dns approve [\w:]+ '\S+'/.exec(stderr)?.[0] as string;
   expect(await lab.exec("h2", "sh", "-c", remedy)).toMatchObject(refusal("not an admin"));
   await lab.ok("h1", "sh", "-c", remedy);
   await lab.settled();
-  expect(await add("192.0.2.7", "--name", "printer")).toMatchObject({ status: 0 });
+  expect(await add("printer", "192.0.2.7")).toMatchObject({ status: 0 });
   await lab.settled();
   expect(await found()).toBe("192.0.2.7\n");
   expect(await lab.ok("h3", "weave", "status", "dns")).toMatch(/^APPROVED NAME +HOST\nprinter +h2$/m);
@@ -139,7 +139,7 @@ test("a confined host has containers and names in its network, and refuses all o
   for (const words of [
     ["network", "rm", "db"],
     ["route", "add", "192.0.2.0/24"],
-    ["dns-add", "192.0.2.77", "--name=db"],
+    ["dns-add", "db", "192.0.2.77"],
   ])
     expect(await refusalOn("h4", ...words)).toContain("confined");
   expect(await refusalOn("h1", "network", "rm", "robots")).toMatch(/granted to invitation \w+, robot/);

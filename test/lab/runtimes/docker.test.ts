@@ -61,8 +61,14 @@ test.each([
 test("aliases and added names are known on other hosts, a new name replaces the old one, and all go with the container", async () => {
   await run("h1", "old", "--network-alias cache busybox");
   const address = await addressOf("h1", "old");
-  await sh("h1", "weave dns add old --name www; docker rename old new");
+  await sh("h1", "weave dns add www old; docker rename old new");
   const addresses = () => Promise.all(["old", "new", "cache", "www"].map((name) => known("h2", name)));
+  await soon(addresses).toEqual(["", address, address, address]);
+  // Without --container, only names that a user has added are removed.
+  await sh("h1", "weave dns add new new --service http=80");
+  await sh("h1", "weave dns rm www; weave dns rm new");
+  await soon(addresses).toEqual(["", address, address, ""]);
+  await sh("h1", "weave dns add www new");
   await soon(addresses).toEqual(["", address, address, address]);
   await sh("h1", "docker rm -f new");
   await soon(addresses).toEqual(["", "", "", ""]);

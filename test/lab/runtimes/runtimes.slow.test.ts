@@ -121,7 +121,7 @@ beforeAll(async () => {
     await lab.client("h1").call("PUT /v1/routes/approvals", { network, host: "h2" });
   }
   await approveName(lab, "h2", "printer");
-  await sh("h2", `weave dns add ${machine} --name printer`);
+  await sh("h2", `weave dns add printer ${machine}`);
   const starts = Object.values(runtimes).map(async ({ id, namespace, nameLabel, start }) => {
     const ingress = [{ from: [selecting(`${id}-client`, nameLabel)], ports: [{ port: 80 }] }];
     await lab.apply(networkPolicy(`${namespace}/server`, { ...selecting(`${id}-server`, nameLabel), ingress }));

@@ -199,9 +199,9 @@ function cniRuntime(lab: MeshLab, folder: string): Runtime {
     const format = "--format={{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}";
     const address = (await podman.ok(host, "container", "inspect", format, name)).trim();
     const former = addresses.get(name);
-    if (former !== undefined) await lab.ok(host, "weave", "dns-remove", former, "--name", name);
+    if (former !== undefined) await lab.ok(host, "weave", "dns-remove", name, "--address", former);
     addresses.set(name, address);
-    await lab.ok(host, "weave", "dns-add", address, "--name", name);
+    await lab.ok(host, "weave", "dns-add", name, address);
   };
   return {
     id,
