@@ -37,7 +37,7 @@ export function addCommands(program: Command): void {
     .action(lazily(async () => (await import("../networks/dns.ts")).add));
 
   command(dns, {
-    usage: "rm <name>",
+    usage: "rm <name...>",
     summary: "Remove DNS names that this host added",
     details:
       "Removes names that were added on this host with weave dns add or weave attach --name. To remove a name that a container got automatically or from a label, use --container.",

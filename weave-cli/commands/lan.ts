@@ -45,8 +45,8 @@ export function addCommands(program: Command): void {
     .action(checkingConfinement(lazily(async () => (await import("../networks/lan.ts")).add)));
 
   command(lan, {
-    usage: "rm <port>",
-    summary: "Disconnect a LAN and restore its port",
+    usage: "rm <port...>",
+    summary: "Disconnect LANs and restore their ports",
     examples: [["lan rm eth1", ""]],
   }).action(lazily(async () => (await import("../networks/lan.ts")).remove));
 }

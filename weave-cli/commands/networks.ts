@@ -34,8 +34,8 @@ export function addCommands(program: Command): void {
   }).action(lazily(async () => (await import("../networks/network.ts")).list));
 
   command(network, {
-    usage: "rm <network>",
-    summary: "Remove a network from the whole mesh",
+    usage: "rm <network...>",
+    summary: "Remove networks from the whole mesh",
     details: "Run it on any host. It fails while a reachable host uses the network.",
     examples: [["network rm db", ""]],
   }).action(lazily(async () => (await import("../networks/network.ts")).remove));

@@ -30,7 +30,7 @@ export function addCommands(program: Command): void {
     .action(lazily(async () => (await import("../networks/publish.ts")).add));
 
   command(publish, {
-    usage: "rm <port>",
+    usage: "rm <port...>",
     summary: "Stop publishing ports, and end their connections",
     examples: [["publish rm 27015-27020/udp", ""]],
   }).action(lazily(async () => (await import("../networks/publish.ts")).remove));

@@ -31,8 +31,8 @@ export function addCommands(program: Command): void {
     .action(checkingConfinement(lazily(async () => (await import("../networks/route.ts")).add)));
 
   command(route, {
-    usage: "rm <cidr>",
-    summary: "Remove a route that this host added",
+    usage: "rm <cidr...>",
+    summary: "Remove routes that this host added",
     examples: [["route rm 192.168.5.0/24", ""]],
   }).action(lazily(async () => (await import("../networks/route.ts")).remove));
 

@@ -19,6 +19,7 @@ import type { Millis } from "../../base/time.ts";
 import { warnOfClocks } from "../doctor/clock.ts";
 import { type Change, printEnforced, type WaitOptions } from "../enforcement.ts";
 import { note, print } from "../output.ts";
+import { removeEach } from "../remove-each.ts";
 import { duration, table } from "../render.ts";
 import { readSettings, storedValue, storeSettings, withChanges } from "../service/stored-settings.ts";
 import { warnIfAdminNode } from "./cluster.ts";
@@ -165,19 +166,17 @@ export interface EjectOptions extends PhraseOptions {
   readonly keepToken?: boolean;
 }
 
-export async function eject(peers: readonly string[], options: EjectOptions): Promise<void> {
+export async function eject(named: readonly string[], options: EjectOptions): Promise<void> {
   const { now = false, keepToken = false } = options;
   const client = new WeaveClient();
-  const hosts = peers.join(" ");
-  let changed = false;
   await warnOfClocks(client);
   const before = await client.call("GET /v1/members");
   const { owners } = (await client.call("GET /v1/status")).ipam;
   const hasPhrase = before.admission === "invitation";
   let phrase: string | undefined;
-  for (const peer of peers) {
+  const removal = await removeEach(named, options, (peer) => {
     const send = () => client.call("POST /v1/members/eject", { peer, keepToken, ...(now && { releaseSeconds: 0 }) });
-    const answer = await send().catch(async (error: WeaveError) => {
+    return send().catch(async (error: WeaveError) => {
       if (error.code !== "HOST_IS_ADMIN") throw error;
       if (hasPhrase) {
         note(`weave: ${peer} is an admin: ejecting it needs the recovery phrase, and leaves this host an admin`);
@@ -190,8 +189,9 @@ export async function eject(peers: readonly string[], options: EjectOptions): Pr
       if (hasPhrase) note(reviewAdvice);
       return { changed: true };
     });
-    changed ||= answer.changed;
-  }
+  });
+  const peers = [...removal.removed, ...removal.absent];
+  const hosts = peers.join(" ");
   const after = await client.call("GET /v1/members");
   const notes = tokenNotes(before, after);
   for (const text of notes) note(text);
@@ -205,7 +205,7 @@ export async function eject(peers: readonly string[], options: EjectOptions): Pr
   );
   const hadAddresses = owners.some(({ id, addresses }) => addresses > 0 && ejected.some((host) => host.id === id));
   // An ejection may also cancel the host's invitation.
-  await printEnforced(client, options, { kinds: ["members", "invitations"] }, { changed, peers }, () => {
+  await printEnforced(client, options, { kinds: ["members", "invitations"] }, removal, ({ changed }) => {
     if (!changed) return `ejected ${hosts} already`;
     return awaited.length > 0 ? `ejected ${hosts}` : ejectionText(hosts, now, hadAddresses);
   });

@@ -2,6 +2,7 @@
 import { WeaveClient } from "../../api/client.ts";
 import type { DiscoveredContainerView, DiscoveryView } from "../../api/discovery.ts";
 import { note, type OutputOptions, print } from "../output.ts";
+import { removeAndPrint } from "../remove-each.ts";
 import { labelled, table } from "../render.ts";
 
 /** The path at which the printed Compose lines mount the socket's directory. */
@@ -25,11 +26,11 @@ export async function show(network: string, options: OutputOptions): Promise<voi
 
 export async function remove(networks: readonly string[], options: OutputOptions): Promise<void> {
   const client = new WeaveClient();
-  const absent: string[] = [];
-  for (const network of networks)
-    if (!(await client.call("DELETE /v1/discovery/{network}", { network })).changed) absent.push(network);
-  print(options, { changed: absent.length < networks.length }, () =>
-    absent.map((network) => `this host does not serve ${network}; weave discovery ls lists the networks`).join("\n"),
+  await removeAndPrint(
+    networks,
+    options,
+    (network) => client.call("DELETE /v1/discovery/{network}", { network }),
+    (network) => `this host does not serve ${network}; weave discovery ls lists the networks`,
   );
 }
 

@@ -11,6 +11,7 @@ import { isRuntimeId } from "../../host/containers/attachment.ts";
 import { printEnforced, type WaitOptions } from "../enforcement.ts";
 import { cliError } from "../error.ts";
 import { note, print } from "../output.ts";
+import { removeAndPrint } from "../remove-each.ts";
 import { table } from "../render.ts";
 import { hasName } from "./services-text.ts";
 
@@ -42,14 +43,20 @@ export async function add(
   if (!json) for (const warning of registered.warnings) note(`weave: warning: ${warning}`);
 }
 
-export async function remove(name: string, { json = false, container, address }: RemoveOptions): Promise<void> {
-  if (isAddress(name))
-    throw invalidField("name", `${name} is an address, not a name. Run: weave dns rm NAME --address ${name}`);
-  const answer = await new WeaveClient().call("DELETE /v1/names", { name, container, addresses: address });
-  print({ json }, answer, ({ changed }) =>
-    changed
-      ? ""
-      : `found no matching record of ${name} that was added on this host; weave dns ls shows the host of each name`,
+export async function remove(
+  names: readonly string[],
+  { container, address, ...options }: RemoveOptions,
+): Promise<void> {
+  const misplaced = names.find(isAddress);
+  if (misplaced !== undefined)
+    throw invalidField("name", `${misplaced} is an address, not a name. Run: weave dns rm NAME --address ${misplaced}`);
+  const client = new WeaveClient();
+  await removeAndPrint(
+    names,
+    options,
+    (name) => client.call("DELETE /v1/names", { name, container, addresses: address }),
+    (name) =>
+      `found no matching record of ${name} that was added on this host; weave dns ls shows the host of each name`,
   );
 }
 

@@ -2,6 +2,7 @@
 import { WeaveClient } from "../../api/client.ts";
 import type { LanPortView } from "../../api/lan.ts";
 import { type OutputOptions, print } from "../output.ts";
+import { removeAndPrint } from "../remove-each.ts";
 import { table } from "../render.ts";
 
 type LanOptions = OutputOptions & { readonly network?: string; readonly shareDhcp?: boolean };
@@ -15,9 +16,13 @@ export async function add(port: string, { json = false, network, shareDhcp }: La
   print({ json }, bridged, (view) => portsText([view]));
 }
 
-export async function remove(port: string, { json = false }: OutputOptions): Promise<void> {
-  print({ json }, await new WeaveClient().call("DELETE /v1/lan-ports/{port}", { port }), ({ changed }) =>
-    changed ? "" : `${port} is not a LAN port; weave lan ls lists them`,
+export async function remove(ports: readonly string[], options: OutputOptions): Promise<void> {
+  const client = new WeaveClient();
+  await removeAndPrint(
+    ports,
+    options,
+    (port) => client.call("DELETE /v1/lan-ports/{port}", { port }),
+    (port) => `${port} is not a LAN port; weave lan ls lists them`,
   );
 }
 

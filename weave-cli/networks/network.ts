@@ -5,6 +5,7 @@ import type { NetworkView } from "../../api/networks.ts";
 import { abridged } from "../../base/lists.ts";
 import { explainingWait } from "../containers/address-wait.ts";
 import { note, print } from "../output.ts";
+import { removeAndPrint } from "../remove-each.ts";
 import { table } from "../render.ts";
 
 interface Options {
@@ -30,9 +31,13 @@ export async function list({ json = false }: Options): Promise<void> {
   if (!json) for (const warning of networks.flatMap(({ warnings }) => warnings)) note(`weave: warning: ${warning}`);
 }
 
-export async function remove(name: string, { json = false }: Options): Promise<void> {
-  print({ json }, await new WeaveClient().call("DELETE /v1/networks/{name}", { name }), ({ changed }) =>
-    changed ? "" : `there is no network ${name}; weave network ls lists them`,
+export async function remove(names: readonly string[], options: Options): Promise<void> {
+  const client = new WeaveClient();
+  await removeAndPrint(
+    names,
+    options,
+    (name) => client.call("DELETE /v1/networks/{name}", { name }),
+    (name) => `there is no network ${name}; weave network ls lists them`,
   );
 }
 

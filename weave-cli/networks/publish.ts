@@ -4,6 +4,7 @@ import { WeaveClient } from "../../api/client.ts";
 import type { PublicationView } from "../../api/publish.ts";
 import { printEnforced, type WaitOptions } from "../enforcement.ts";
 import { note, print } from "../output.ts";
+import { removeAndPrint } from "../remove-each.ts";
 import { table } from "../render.ts";
 
 interface Options extends WaitOptions {
@@ -19,9 +20,13 @@ export async function add(name: string, ports: string, { json = false, network, 
   if (answer.problem) note(`weave: the port ${answer.hostPorts} does not work yet: it ${answer.problem}`);
 }
 
-export async function remove(ports: string, options: Options): Promise<void> {
-  print(options, await new WeaveClient().call("DELETE /v1/published", { ports }), ({ changed }) =>
-    changed ? "" : `this host does not publish ${ports}; weave publish ls lists the ports`,
+export async function remove(ranges: readonly string[], options: Options): Promise<void> {
+  const client = new WeaveClient();
+  await removeAndPrint(
+    ranges,
+    options,
+    (ports) => client.call("DELETE /v1/published", { ports }),
+    (ports) => `this host does not publish ${ports}; weave publish ls lists the ports`,
   );
 }
 

@@ -12,6 +12,7 @@ import { overlayBridge } from "../../host/devices/bridge.ts";
 import { explainingWait } from "../containers/address-wait.ts";
 import { printEnforced, type WaitOptions } from "../enforcement.ts";
 import { note, type OutputOptions, print } from "../output.ts";
+import { removeAndPrint } from "../remove-each.ts";
 import { routesText } from "./routes-text.ts";
 
 export async function add(network: string, { json = false, twoWay = false }: OutputOptions & { twoWay?: boolean }) {
@@ -25,9 +26,13 @@ export async function add(network: string, { json = false, twoWay = false }: Out
   if (route.network !== "default") note("To name a machine of that network too, add --name NAME=ADDRESS");
 }
 
-export async function remove(network: string, { json = false }: OutputOptions): Promise<void> {
-  print({ json }, await new WeaveClient().call("DELETE /v1/routes", { network }), ({ changed }) =>
-    changed ? "" : `this host does not announce ${network}; weave route ls lists the routes`,
+export async function remove(networks: readonly string[], options: OutputOptions): Promise<void> {
+  const client = new WeaveClient();
+  await removeAndPrint(
+    networks,
+    options,
+    (network) => client.call("DELETE /v1/routes", { network }),
+    (network) => `this host does not announce ${network}; weave route ls lists the routes`,
   );
 }
 

@@ -42,7 +42,7 @@ const rows: readonly Row[] = [
   ["h2", "dns rm game --container $NETNS", ["dns rm game --container typo", 4]],
   ["h2", "detach $NETNS", ["detach typo", 4]],
   ["h2", "lan add eth9 --network back", ["lan add eth9", 5]],
-  ["h2", "lan rm eth9", ["lan rm eth8", 4]],
+  ["h2", "lan rm eth9", ["lan rm eth8 eth9", 4]],
   ["h2", "discovery add back", ["discovery add ../back", 2]],
   ["h2", "discovery approve h1 back", ["discovery approve h1 typo", 4]],
   ["h2", "discovery revoke h1 back", ["discovery revoke h9 back", 4]],

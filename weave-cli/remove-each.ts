@@ -1,0 +1,52 @@
+/** The common behaviour of the `rm` commands, which all take several names. */
+import { WeaveError } from "../base/error.ts";
+import { type OutputOptions, print, reportError } from "./output.ts";
+
+/** The document that an `rm` command prints with `--json`. Each name is in one of the three lists. */
+export interface Removal {
+  readonly changed: boolean;
+  readonly removed: readonly string[];
+  /** The names for which there was nothing to remove. */
+  readonly absent: readonly string[];
+  readonly failed: readonly string[];
+}
+
+type Remove = (name: string) => Promise<{ readonly changed: boolean }>;
+
+/**
+ * Calls `remove` for each name in turn, even if some calls fail. Prints the errors to standard error, and sets the exit
+ * status to that of the last one.
+ * @throws the last error if every call failed, because there is then no result to print
+ */
+export async function removeEach(names: readonly string[], options: OutputOptions, remove: Remove): Promise<Removal> {
+  const removed: string[] = [];
+  const absent: string[] = [];
+  const failed: string[] = [];
+  // Keyed by message, so that an error that has nothing to do with the name, such as a stopped router, appears once.
+  const errors = new Map<string, WeaveError>();
+  for (const name of new Set(names)) {
+    try {
+      const { changed } = await remove(name);
+      (changed ? removed : absent).push(name);
+    } catch (error) {
+      if (!(error instanceof WeaveError)) throw error;
+      failed.push(name);
+      errors.set(error.message, error);
+    }
+  }
+  const reported = [...errors.values()];
+  const thrown = removed.length + absent.length === 0 ? reported.pop() : undefined;
+  for (const error of reported) process.exitCode = reportError(error, options.json ?? false);
+  if (thrown !== undefined) throw thrown;
+  return { changed: removed.length > 0, removed, absent, failed };
+}
+
+/** Like `removeEach`, and prints the result. The text has a line for each name that had nothing to remove. */
+export async function removeAndPrint(
+  names: readonly string[],
+  options: OutputOptions,
+  remove: Remove,
+  absentText: (name: string) => string,
+): Promise<void> {
+  print(options, await removeEach(names, options, remove), ({ absent }) => absent.map(absentText).join("\n"));
+}
