@@ -1,6 +1,6 @@
 /** Whole machines in the toy world: founding, allocation, donation, restart, removal, leaving. */
 import { describe, expect, it } from "vitest";
-import { type Cidr, type Ipv4, parseCidr } from "../base/address.ts";
+import { type Cidr, formatIpv4, type Ipv4, parseCidr } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import type { IpamReply } from "./ipam-types.ts";
@@ -129,7 +129,9 @@ describe("claims", () => {
       world.request(world.node(0), { kind: "claim", owner, address }, (reply) => claims.push(reply));
       if (inVain) world.cancelLast(world.node(0));
       world.runFor(20_000);
-      expect(world.events.join("\n")).toMatch(new RegExp(`space-donated.*"first":${address.address},"size":1`));
+      expect(world.events.join("\n")).toMatch(
+        new RegExp(`space-donated.*"first":"${formatIpv4(address.address)}","size":1`),
+      );
       expect(given.length).toBeGreaterThan(240);
       expect(given).not.toContain(address.address);
       expect(claims).toEqual(inVain ? [] : [{ ok: true, addresses: [address] }]);

@@ -5,6 +5,7 @@
  * This host donates addresses only after the check of its store (store-check.ts). Until then it answers "busy".
  * Messages of another mesh are ignored. Cost: O(records) per request for records, else O(size of the message).
  */
+import { formatIpv4 } from "../base/address.ts";
 import { bytesEqual } from "../base/bytes.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import type { Random } from "../base/random.ts";
@@ -217,7 +218,7 @@ export class Messages {
     if (!alignedBlocks(block).every((prefix) => replica.hasRoomFor(prefix))) return { ...answer, busy: true };
     const records = replica.assign([block], from);
     this.#recentGifts = [...this.#recentGifts, { block, to: from, knownAt: now + giftSpreadsMs + outbox.roundTripMs }];
-    outbox.event("info", "space-donated", { to: from, first: block.start, size: block.end - block.start });
+    outbox.event("info", "space-donated", { to: from, first: formatIpv4(block.start), size: block.end - block.start });
     return { ...answer, records };
   }
 

@@ -3,7 +3,7 @@
  * connections. It has the host's key and no other. Each attack tries what docs/reference/threats.md says that a member cannot do,
  * and has a rule that every other host must keep from then on. All other rules of the simulator hold too.
  */
-import { formatIpv4, type Ipv4 } from "../../base/address.ts";
+import { formatIpv4, type Ipv4, parseIpv4 } from "../../base/address.ts";
 import { bytesEqual, utf8Encode } from "../../base/bytes.ts";
 import { keyBytes, type PeerKey } from "../../base/host-id.ts";
 import type { Random } from "../../base/random.ts";
@@ -243,7 +243,8 @@ class Attacker {
     }
     const fooled = new Set<Host>();
     world.eventListeners.push((host, { name, facts }) => {
-      if (name === "space-donated" && facts["first"] === asked.get(host) && facts["size"] === 1) fooled.add(host);
+      if (name !== "space-donated" || facts["size"] !== 1) return;
+      if (parseIpv4(String(facts["first"])) === asked.get(host)) fooled.add(host);
     });
     return (host) => {
       if (fooled.has(host)) return "answers a request whose sender a hostile member forged";

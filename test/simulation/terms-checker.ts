@@ -3,7 +3,7 @@
  * knows of a confinement gives the confined host no addresses outside it. When the mesh has settled: all hosts show the terms that
  * the operator wanted, and enforce them. `ring-checker.ts` checks the datapaths' tables of addresses.
  */
-import { cidrContains, formatIpv4 } from "../../base/address.ts";
+import { cidrContains, formatIpv4, type Ipv4, parseIpv4 } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import type { EventOutput } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
@@ -69,7 +69,7 @@ export class TermsChecker {
   #checkDonation(host: Host, { name, facts }: EventOutput): void {
     const known = this.#known.get(host);
     if (name !== "space-donated" || known?.launches !== host.launches) return;
-    const first = Number(facts["first"]);
+    const first = parseIpv4(String(facts["first"])) as Ipv4;
     const forbids = (members: readonly HostStatus[]) => {
       const networks = members.find(({ peer }) => peer === facts["to"])?.terms.networks;
       const ends = [first, first + Number(facts["size"]) - 1];

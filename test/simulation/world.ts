@@ -3,7 +3,7 @@
  * containers' addresses, and the list of rules found broken. Everything random comes from the seed, in separate
  * streams, so that a change in one of them leaves the others alone.
  */
-import type { Ipv4 } from "../../base/address.ts";
+import { type Ipv4, parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { EventOutput } from "../../base/machine.ts";
 import { type Random, seededRandom } from "../../base/random.ts";
@@ -350,7 +350,7 @@ export class World {
       this.ledger.doubt(host.ipam?.owned ?? []);
     if (event.name === "store-unconfirmed") this.excuseForgotten(host);
     if (event.name === "space-donated") {
-      const start = Number(event.facts["first"]);
+      const start = parseIpv4(String(event.facts["first"])) as Ipv4;
       const given = { start, end: start + Number(event.facts["size"]) };
       this.#clones.get(host)?.given.push(given);
       if (host.launch.spare) this.excuses.add("clone", host, [given]);
