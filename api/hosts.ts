@@ -1,4 +1,4 @@
-/** The hosts of the mesh as users see them: the table of `weave status`, and `weave ps --all`. */
+/** The hosts of the mesh as users see them: the table of `weave status`, and `weave ps --all-hosts`. */
 import * as v from "valibot";
 import { ListedHostView, MapContainerView, MapPortView } from "./mesh-map.ts";
 import { about, integer, type Json } from "./schema.ts";

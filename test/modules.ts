@@ -300,7 +300,7 @@ export const modules: Readonly<Record<string, Module>> = {
     imports: ["base", "crypto", "mesh/members", "api", "kube", "router"],
   },
   "router/status": {
-    job: "answers of `weave status`, `weave ps --all`, `weave trace` and `weave ipam`",
+    job: "answers of `weave status`, `weave ps --all-hosts`, `weave trace` and `weave ipam`",
     imports: [
       "base",
       "gossip",

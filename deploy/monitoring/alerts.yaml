@@ -103,7 +103,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The container {{ $labels.container }} on {{ $labels.host }} fails its health check, or is cut off from the mesh."
-          remedy: weave ps --all, then the container's log
+          remedy: weave ps --all-hosts, then the container's log
       - alert: WeavePublishedPortDead
         expr: >
           max by (host, port, container) (weave_published_port_up) == 0

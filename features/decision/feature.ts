@@ -184,7 +184,7 @@ export class Decisions implements Feature {
     if (from.kind !== "container") return { ...from, host: this.#deps.peerKeyOf(from.host) } as Sender;
     const endpoint = snapshot.get(meshState).endpointAt(from.address);
     if (endpoint !== undefined) return { kind: "container", endpoint };
-    const text = `no container has the address ${from.address}. weave ps --all lists the containers`;
+    const text = `no container has the address ${from.address}. weave ps --all-hosts lists the containers`;
     throw apiError("CONTAINER_UNKNOWN", text, { container: from.address });
   }
 }

@@ -178,7 +178,7 @@ export function endsMeant(cluster: Cluster, from: string, to: string, source: ke
 /** The explanation for an unknown name in error messages, for each policy domain. */
 const nameless = {
   kubernetes: "no pod has this name. For a pod in its node's network use the node's address",
-  mesh: "no container or host on the mesh has this name. See weave ps --all",
+  mesh: "no container or host on the mesh has this name. See weave ps --all-hosts",
 };
 
 /** Returns the pods that have this name, with or without its namespace and its owner. */
@@ -200,7 +200,7 @@ function addressesMeant(cluster: Cluster, text: string, source: keyof typeof nam
   if (named.some(({ id }) => id !== pod.id))
     throw unknown(`${text} is in several namespaces: write a whole name, such as ${pod.id}`);
   if ((source === "mesh" || pod.otherDomain) && named.length > 1)
-    throw unknown(`several containers are called ${pod.id}: use an address from weave ps --all`);
+    throw unknown(`several containers are called ${pod.id}: use an address from weave ps --all-hosts`);
   if (pod.addresses.length === 0) throw unknown(`${pod.id} has no address yet`);
   return pod.addresses;
 }

@@ -35,7 +35,7 @@ async function waitWhile({ clock }: PublishDeps, isPending: () => boolean): Prom
 /** @throws NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_INVALID */
 function serviceOf(deps: PublishDeps, request: Record<"name" | "network" | "ports", string>) {
   if (!containerName.test(request.name) || isIpv4(request.name))
-    throw invalid(request.name, "name one container, as weave ps --all does");
+    throw invalid(request.name, "name one container, as weave ps --all-hosts does");
   const name = nameFor(request.name, deps.domain).slice(0, -deps.domain.length - 1);
   return { network: deps.networks.get(request.network).name, name, ...parsePorts(request.ports) };
 }
@@ -144,7 +144,7 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
       const isUnknown = () => !request.mayBeAbsent && !publishedAt(added.hostPorts) && !publisher.knows(added);
       await waitWhile(deps, isUnknown);
       if (isUnknown()) {
-        const text = `no container has the name ${added.name} on the network ${added.network}. Start it first; weave ps --all lists the names`;
+        const text = `no container has the name ${added.name} on the network ${added.network}. Start it first; weave ps --all-hosts lists the names`;
         throw apiError("PUBLISH_UNKNOWN", text);
       }
       const boundTo = host === undefined ? firstHostOf(deps, added, publishedAt(added.hostPorts)) : host;

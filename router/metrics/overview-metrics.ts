@@ -1,6 +1,6 @@
 /**
  * The metrics of the members, and of their containers, published ports and warnings. They show the rows of
- * `weave status`, `weave ps --all` and the map. Other hosts write many of the labels' values, so each value is checked
+ * `weave status`, `weave ps --all-hosts` and the map. Other hosts write many of the labels' values, so each value is checked
  * or truncated.
  */
 import { hostLabels } from "../../api/host-label.ts";
@@ -54,7 +54,7 @@ export const overviewMetrics: readonly Metric<Reading>[] = [
   ),
   gauge(
     "container_info",
-    "Always 1, for each container of the hosts in --metrics-scope. The labels are as in weave ps --all.",
+    "Always 1, for each container of the hosts in --metrics-scope. The labels are as in weave ps --all-hosts.",
     ["id", "container", "host", "networks", "health"],
     inScope(({ containers }) =>
       containers.map(({ id, name, networks, health }) => [

@@ -1,5 +1,5 @@
 /**
- * The hosts and containers of the mesh, as `weave status`, `weave ps --all`, the map and the metrics show them
+ * The hosts and containers of the mesh, as `weave status`, `weave ps --all-hosts`, the map and the metrics show them
  * (docs/design/diagnostics.md#the-overview). Hosts come from the list of members, and containers from the mesh's
  * directory of containers. Both keep their entries while a host is down, unlike the topology.
  */

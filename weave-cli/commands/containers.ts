@@ -53,7 +53,7 @@ export function addCommands(program: Command): void {
     usage: "ps [containers...]",
     summary: "List attached containers and their addresses",
     details:
-      "With --all, PUBLISHED has the ports of any host that lead to the container. RECEIVED and SENT are the bytes on the mesh since the container was attached. Ports and bytes are missing if their host does not answer within 2 seconds, or if this host is confined.",
+      "With --all-hosts, PUBLISHED has the ports of any host that lead to the container. RECEIVED and SENT are the bytes on the mesh since the container was attached. Ports and bytes are missing if their host does not answer within 2 seconds, or if this host is confined.",
     terms: {
       title: "Health",
       entries: [
@@ -67,10 +67,10 @@ export function addCommands(program: Command): void {
     examples: [
       ["ps", ""],
       ["ps web", "by id, the beginning of the id, or the name in Docker"],
-      ["ps --all", ""],
+      ["ps --all-hosts", ""],
     ],
   })
-    .option("-a, --all", "list the containers of all hosts, with health and traffic")
+    .option("--all-hosts", "list the containers of all hosts, with health and traffic")
     .action(lazily(async () => (await import("../containers/ps.ts")).ps));
 
   command(program, {

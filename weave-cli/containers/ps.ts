@@ -24,12 +24,12 @@ interface Named {
 
 export async function ps(
   wanted: readonly string[],
-  { json = false, all = false }: { readonly json?: boolean; readonly all?: boolean },
+  { json = false, allHosts = false }: { readonly json?: boolean; readonly allHosts?: boolean },
 ): Promise<void> {
   const client = new WeaveClient();
   const isMeant = ({ id, name }: Named) =>
     wanted.length === 0 || wanted.some((text) => id.startsWith(text) || name === text);
-  if (!all) return print({ json }, (await client.call("GET /v1/containers")).filter(isMeant), containersText);
+  if (!allHosts) return print({ json }, (await client.call("GET /v1/containers")).filter(isMeant), containersText);
   const hosts = await withProgress("asking the hosts for their traffic", client.call("GET /v1/hosts/containers"));
   print(
     { json },

@@ -212,6 +212,6 @@ async function addressesInRuntime(text: string): Promise<readonly string[]> {
 }
 
 function unknown(text: string): Error {
-  const reason = `no host, container or DNS name is called ${text}. See weave ps --all and weave dns ls`;
+  const reason = `no host, container or DNS name is called ${text}. See weave ps --all-hosts and weave dns ls`;
   return cliError("TRACE_END_UNKNOWN", isServiceName(text) ? unknownServiceText(text) : reason, { text });
 }

@@ -152,7 +152,7 @@ describe("a friend", () => {
     expect([await lookUp("db"), await lookUp("api.example.com")]).toEqual([[db], []]);
     expect(await sh("h1", "docker exec web nslookup -type=a db")).toContain(db);
 
-    const shown = await sh("h2", "weave ps --all; weave dns ls; weave route ls; weave network ls");
+    const shown = await sh("h2", "weave ps --all-hosts; weave dns ls; weave route ls; weave network ls");
     expect(await sh("h2", "weave host ls; weave policy ls")).toMatch(/h1 .*deny-web/s);
     expect(shown).toContain(web);
     for (const hidden of [db, "printer", "10.99.7.0"]) expect(shown).not.toContain(hidden);

@@ -1,4 +1,4 @@
-/** `weave status`, `ps --all` and `host rm` with a server and hosts behind NATs. The pairs behind NATs are idle. */
+/** `weave status`, `ps --all-hosts` and `host rm` with a server and hosts behind NATs. The pairs behind NATs are idle. */
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, test } from "vitest";
@@ -36,9 +36,9 @@ test("status and doctor name the pairs that depend on the server", async () => {
   expect(hosts.map(({ dependents }) => dependents.count)).toEqual([2, 0, 0, 0]);
 });
 
-test("ps --all has the containers of all hosts, with health and traffic", async () => {
+test("ps --all-hosts has the containers of all hosts, with health and traffic", async () => {
   await lab.exec("h1c1", "ping", "-c100", "-i0.002", "-s1000", "-w3", lab.address("h4c1"));
-  const text = await lab.ok("h2", "weave", "ps", "--all");
+  const text = await lab.ok("h2", "weave", "ps", "--all-hosts");
   for (const { name } of lab.view().hosts) {
     const traffic = ["h1", "h4"].includes(name) ? String.raw`\d\d+\.\dKiB` : String.raw`(\d+B|\d\.\dKiB)`;
     expect(text).toMatch(new RegExp(`c1 +${name} +weave +ok +${traffic} +${traffic} +${lab.address(`${name}c1`)}`));
@@ -87,7 +87,7 @@ test("a dead host is listed until it is removed, also after a restart, and its n
   const joined = await lab.exec("h2", "weave", "join", "--name=h3", token);
   expect(joined.stderr).toContain("another host is called h3, so this one is h3-2");
   await expect.poll(() => status("h1"), patient).toMatch(/\nh3 +- +down for \d.*! no answer from/s);
-  expect(await lab.ok("h1", "weave", "ps", "--all")).toMatch(/c1 +h3 \(down for .*\) +weave +unknown +- +- /);
+  expect(await lab.ok("h1", "weave", "ps", "--all-hosts")).toMatch(/c1 +h3 \(down for .*\) +weave +unknown +- +- /);
   const downSince = async () =>
     (await lab.client("h1").call("GET /v1/hosts/containers")).find((host) => host.id === id)?.downSince;
   const before = await downSince();

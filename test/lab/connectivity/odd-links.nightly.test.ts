@@ -58,7 +58,7 @@ describe("a round trip of 5 s", () => {
     await until(async () => (await lab.exec("h2", "weave", "trace", "h1")).status === 0, { what: "a path" });
     expect(await lab.exec("h2", "weave", "trace", "h1c1")).toMatchObject({ status: 0 });
     expect(await lab.ok("h2", "weave", "status")).toMatch(/h1 .*direct/);
-    expect(await lab.ok("h2", "weave", "ps", "--all")).toContain("h1c1");
+    expect(await lab.ok("h2", "weave", "ps", "--all-hosts")).toContain("h1c1");
     expect(await lab.exec("h2", "weave", "doctor")).toMatchObject({
       status: 0,
       stdout: expect.not.stringContaining("cannot be dialled"),

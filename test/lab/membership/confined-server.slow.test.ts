@@ -37,7 +37,7 @@ type Container = Awaited<ReturnType<typeof attach>>;
 let [db, shop, cache, spy] = [] as unknown as [Container, Container, Container, Container];
 const reaches = (from: Container, to: Container, wanted = true) =>
   until(async () => (await from.pings(to.address)) === wanted, { what: `${to.address} to answer: ${wanted}` });
-/** The names of the containers that `weave ps --all` lists on this host. */
+/** The names of the containers that `weave ps --all-hosts` lists on this host. */
 const namesOn = async (host: string) =>
   JSON.stringify(await lab.client(host).call("GET /v1/hosts/containers"))
     .match(/(?<=")\w+(?=\.)/g)
@@ -94,8 +94,8 @@ test("the admin moves home and confines the server, which keeps `weave` and lose
   expect(await site.seenAs(vps, machine)).toBeUndefined();
   expect(await weave(vps, "status")).toContain("the containers of shop_back reach no other host");
   expect(await namesOn(vps)).not.toMatch(/db|cache|site/);
-  expect(await weave(vps, "ps", "--all")).toMatch(/c1 +h3 +weave +ok +- +- /);
-  expect(await weave(office, "ps", "--all")).toMatch(/c1 +h1 +weave +ok +\d/);
+  expect(await weave(vps, "ps", "--all-hosts")).toMatch(/c1 +h3 +weave +ok +- +- /);
+  expect(await weave(office, "ps", "--all-hosts")).toMatch(/c1 +h1 +weave +ok +\d/);
   expect(await weave(vps, "network", "ls")).not.toContain("shop_back");
   expect(await weave(vps, "route", "ls")).toMatch(/^192\S+ +h3 +closed/m);
 });

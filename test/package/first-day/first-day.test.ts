@@ -79,7 +79,7 @@ test("4. a published service, and a laptop with WireGuard", async () => {
 test("5. a confined server", async () => {
   await follow(guide("5."));
   await expectItLasts();
-  expect(await on("vps", "weave ps --all; weave network ls")).not.toMatch(/shop-db-1|shop_back/);
+  expect(await on("vps", "weave ps --all-hosts; weave network ls")).not.toMatch(/shop-db-1|shop_back/);
   await world.remove("laptop");
   for (const [key, { host }] of promises) if (host === "laptop") promises.delete(key);
 });
