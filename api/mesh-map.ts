@@ -230,6 +230,10 @@ export const FlowsRequest = v.object({
     "Only flows with an end that matches one of these texts. An address, or the name of a container, host or service, matches only itself. Any other text matches as a part of a name or address.",
   ),
   denied: about(v.optional(v.boolean()), "Only denied flows. Those of the last hour are then listed latest first."),
+  sinceMs: about(
+    v.optional(v.pipe(integer, v.minValue(0))),
+    "Only flows that were last seen within this many milliseconds. That time is only known to within a minute, so flows that are up to a minute older are included too.",
+  ),
 });
 
 export type FlowsView = Json<typeof FlowsView>;

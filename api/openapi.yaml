@@ -1150,6 +1150,12 @@ paths:
           required: false
           description: Only denied flows. Those of the last hour are then listed latest first.
           schema: {type: boolean}
+        - name: sinceMs
+          in: query
+          required: false
+          description: Only flows that were last seen within this many milliseconds. That time is only known to within a minute,
+            so flows that are up to a minute older are included too.
+          schema: {type: integer, minimum: 0}
       responses:
         "200":
           description: Success
@@ -1172,6 +1178,12 @@ paths:
           required: false
           description: Only denied flows. Those of the last hour are then listed latest first.
           schema: {type: boolean}
+        - name: sinceMs
+          in: query
+          required: false
+          description: Only flows that were last seen within this many milliseconds. That time is only known to within a minute,
+            so flows that are up to a minute older are included too.
+          schema: {type: integer, minimum: 0}
         - name: hosts
           in: query
           required: false
@@ -7125,6 +7137,11 @@ components:
         denied:
           type: boolean
           description: Only denied flows. Those of the last hour are then listed latest first.
+        sinceMs:
+          type: integer
+          minimum: 0
+          description: Only flows that were last seen within this many milliseconds. That time is only known to within a minute,
+            so flows that are up to a minute older are included too.
         hosts: {enum: [self, all], type: string, description: "Whose flow records to list; default: self."}
       required: []
     FlowRecordsView:
@@ -7299,6 +7316,11 @@ components:
         denied:
           type: boolean
           description: Only denied flows. Those of the last hour are then listed latest first.
+        sinceMs:
+          type: integer
+          minimum: 0
+          description: Only flows that were last seen within this many milliseconds. That time is only known to within a minute,
+            so flows that are up to a minute older are included too.
       required: []
     FlowsView:
       type: object

@@ -124,6 +124,23 @@ test("each user of an address gets its own packets, although the kernel has one 
   expect(await host.lastWeek()).toEqual(["next", "old"]);
 });
 
+test("a period selects flows by their last packet, with a minute's tolerance", async () => {
+  const host = await launch();
+  const since = async (sinceMs: number) => {
+    const { flows } = await host.flows.busiest(10, { sinceMs });
+    const { hosts } = await host.flows.week("self", { sinceMs });
+    return [flows, hosts.flatMap((own) => own.flows)].map((list) => list.map(({ from }) => from.name).sort());
+  };
+  await host.run("old", 5);
+  await host.runTasks(150_000);
+  await host.run("next", 3);
+  expect(await since(60_000)).toEqual([["next"], ["next"]]);
+  expect(await since(120_000)).toEqual([
+    ["next", "old"],
+    ["next", "old"],
+  ]);
+});
+
 test("a container that leaves another host causes no reading, and keeps its packets and their verdict", async () => {
   const host = await launch();
   const office = host.mesh.launch(b);

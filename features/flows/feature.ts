@@ -7,7 +7,14 @@
 
 import type { AllowlistOwner } from "../../api/allowlists.ts";
 import { apiError } from "../../api/error.ts";
-import type { FlowRecordsView, FlowRecordView, FlowsRequest, FlowsView, ProbesRequest } from "../../api/mesh-map.ts";
+import type {
+  FlowRecordsView,
+  FlowRecordView,
+  FlowsRequest,
+  FlowsView,
+  ProbesRequest,
+  RecordedFlowView,
+} from "../../api/mesh-map.ts";
 import type { Handlers } from "../../api/routes.ts";
 import { cidrContains, formatCidr, parseIpv4 } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
@@ -39,7 +46,7 @@ import { FlowReader, type Reading } from "./flow-reader.ts";
 import { type Flow, FlowTable, none, type Past } from "./flow-table.ts";
 import { flowView, listed, recordedView } from "./flow-view.ts";
 import { type End, Holders, type HoldersDeps } from "./holders.ts";
-import { Lookups, type LookupsDeps } from "./lookups.ts";
+import { Lookups, type LookupsDeps, repeatMs } from "./lookups.ts";
 import { stateUpdater, verdictLacking, withCommands } from "./missing-entries.ts";
 import { emptyRecord, type NamedHost, OtherRecords, type PageHeading, pageFlowBytesMax } from "./other-records.ts";
 import { protocolName, protocolNumber } from "./protocols.ts";
@@ -51,6 +58,11 @@ import { WeekRecord } from "./week-record.ts";
 
 /** How often the kernel's counters are read. This is well within the time for which the kernel remembers a flow. */
 const readEveryMs: Millis = 60_000;
+/**
+ * How much later than recorded a flow may last have been seen. A spare set knows a flow's time only to within one
+ * reading, and a repeated DNS query is recorded only once in `repeatMs`.
+ */
+const lastSeenErrorMs: Millis = Math.max(readEveryMs, repeatMs);
 const paceMs: Millis = 2_000;
 const keepEveryMs: Millis = 300_000;
 const freshMs: Millis = 1_000;
@@ -288,7 +300,7 @@ export class HostFlows {
     if (problem !== "") throw apiError("FLOWS_NOT_COUNTED", `this host counts no flows: ${problem}`);
     const now = this.#deps.clock.now();
     const all = this.#table.list(now);
-    const flows = all.filter(this.#selector(all, request));
+    const flows = all.filter(this.#selector(all, request)).filter(({ lastAt }) => isInPeriod(now - lastAt, request));
     const ranked = request.denied ? flows.toSorted((a, b) => b.lastAt - a.lastAt) : flows;
     const updated = stateUpdater(this.#deps.lists.all());
     const shown = listed(ranked, limit).map((flow) => withCommands(updated(flowView(flow, now, this.#holders))));
@@ -310,8 +322,9 @@ export class HostFlows {
       records.flatMap((record) => record.flows),
       request,
     );
+    const isListed = (flow: RecordedFlowView) => isSelected(flow) && isInPeriod(flow.lastMs, request);
     return {
-      hosts: records.map((record) => ({ ...record, flows: record.flows.filter(isSelected).map(withCommands) })),
+      hosts: records.map((record) => ({ ...record, flows: record.flows.filter(isListed).map(withCommands) })),
     };
   }
 
@@ -488,4 +501,9 @@ function keyOf({ from, to, protocol, port }: AnnouncedProbe): FlowKey {
   const client = parseIp(from) ?? from;
   const server = parseIp(to) ?? to;
   return { client, server, protocol: protocolNumber(protocol, to), port: protocol === "icmp" ? undefined : port };
+}
+
+/** Whether a flow that was last seen `lastMs` ago may have had a packet in the requested period. */
+function isInPeriod(lastMs: Millis, { sinceMs }: FlowsRequest): boolean {
+  return sinceMs === undefined || lastMs <= sinceMs + lastSeenErrorMs;
 }

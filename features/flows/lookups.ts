@@ -21,7 +21,7 @@ export interface LookupsDeps {
 /** How long a container's search list is cached, so that a flood of queries does not become one of file reads. */
 const searchListMs: Millis = 1_000;
 /** A name that a container keeps resolving is recorded once in this time. */
-const repeatMs: Millis = 60_000;
+export const repeatMs: Millis = 60_000;
 const recordedMax = 4_096;
 
 export class Lookups {

@@ -64,7 +64,7 @@ async function suggestAllowlists(
   const denying = flows.flatMap(({ missing = [] }) => missing);
   const lists = latestLists.of(container, denying);
   if (lists === undefined && flows.length === 0) {
-    const text = `no container with the name ${shown(container)} is running or was recorded on this host. weave flows --week lists the recorded ones`;
+    const text = `no container with the name ${shown(container)} is running or was recorded on this host. weave flows --since 7d lists the recorded ones`;
     throw apiError("CONTAINER_UNKNOWN", text, { container });
   }
   const mesh = meshOf(deps, deps.policy.preview([]).objects.podRanges, confinedHostsOf(deps));

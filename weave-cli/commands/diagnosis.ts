@@ -86,12 +86,13 @@ export function addCommands(program: Command): void {
     usage: "flows [ends...]",
     summary: "List the connections of containers",
     details:
-      "Shows the last hour's connections of this host's containers, most traffic first: names, port, bytes in both directions, and the verdict when the connection began: allowed; denied, with the reason; or unknown, if there was no answer and only another host can tell. An outside address appears under the DNS name that the container resolved, and the visitors of a published port are one row. A restart of the router clears this list, but not the record that --week shows. If you give ENDS, only matching connections are shown: an address, or the name of a container, host or service, matches only itself, and any other text matches as a part of a name or address. With --denied, each row is followed by the weave egress command that would allow it, or by another remedy. Denied DNS queries are listed too, except those caused only by the search list in resolv.conf. Exit status 6 with --week or --all: the record of a host is missing.",
+      "Shows the last hour's connections of this host's containers, most traffic first: names, port, bytes in both directions, and the verdict when the connection began: allowed; denied, with the reason; or unknown, if there was no answer and only another host can tell. An outside address appears under the DNS name that the container resolved, and the visitors of a published port are one row. A restart of the router clears this list, but not the record on disk. If you give ENDS, only matching connections are shown: an address, or the name of a container, host or service, matches only itself, and any other text matches as a part of a name or address. With --denied, each row is followed by the weave egress command that would allow it, or by another remedy. Denied DNS queries are listed too, except those caused only by the search list in resolv.conf.\n\nWith --all-hosts, or with a --since of more than 1h, the list comes from the record, which has each distinct connection of the last week, latest first, without traffic counts. The text output also uses the record if --since reaches back before the router's start. Exit status 6 means that the record of a host is missing. --since selects connections by when they were last seen, and may include some that are up to a minute older; it does not change their traffic counts.",
     examples: [
       ["flows", ""],
       ["flows job --denied", "see what is denied, and how to allow it"],
       ["flows --denied --follow", "watch denials as they happen"],
-      ["flows db --week", ""],
+      ["flows db --since 7d", ""],
+      ["flows --all-hosts --since 10m", ""],
     ],
   })
     .option("--denied", "list only denied connections, latest first, each with its remedy")
@@ -99,8 +100,13 @@ export function addCommands(program: Command): void {
       "-f, --follow",
       "keep running, and print a row for each new attempt or traffic; with --json, one object per line",
     )
-    .addOption(new Option("--week", "list the distinct connections of the last week, latest first").conflicts("follow"))
-    .addOption(new Option("-a, --all", "as --week, for all hosts; only for an admin").conflicts("follow"))
+    .addOption(
+      durationOption("--since", "list the connections seen in this period, up to 7d (default: 1h)", {
+        min: "1s",
+        max: "7d",
+      }),
+    )
+    .addOption(new Option("--all-hosts", "list the connections of all hosts; only for an admin").conflicts("follow"))
     .action(lazily(async () => (await import("../diagnosis/flows.ts")).flows));
 
   command(program, {

@@ -1,4 +1,4 @@
-/** The remedies of `weave flows --denied --all`, from the record's lines to the text. */
+/** The remedies of `weave flows --denied --all-hosts`, from the record's lines to the text. */
 import * as v from "valibot";
 import { expect, test } from "vitest";
 import { withCommands } from "../../features/flows/missing-entries.ts";

@@ -10,6 +10,8 @@ import { gapLines, serviceText, watchedLines } from "./flow-records-text.ts";
 export interface Selection {
   readonly ends: readonly string[];
   readonly denied: boolean;
+  /** The length of the period. The default is an hour. */
+  readonly sinceMs?: number;
 }
 
 /** A row of a table, and the lines below it. */
@@ -18,7 +20,7 @@ export interface Row {
   readonly remedies: readonly string[];
 }
 
-const hourMs = 3_600_000;
+export const hourMs = 3_600_000;
 
 /**
  * @example
@@ -30,12 +32,14 @@ export function flowsText(view: FlowsView, selection: Selection): string {
   const isJudged = flows.some(({ verdict, policies }) => verdict !== "allowed" || policies.length > 0);
   const rows = [headOf(selection), ...flows.map((flow) => rowOf(flow, selection))];
   const shown = isJudged ? rows : rows.map((row) => ({ ...row, cells: row.cells.slice(0, -1) }));
-  const isWholeHour = countedMs >= hourMs;
-  const period = isWholeHour ? "in the last hour" : `since the router began to count ${duration(countedMs)} ago`;
+  const isWholePeriod = countedMs >= (selection.sinceMs ?? hourMs);
+  const period = isWholePeriod ? periodText(selection) : `since the router began to count ${duration(countedMs)} ago`;
   const none = `this host's containers had no ${soughtText(selection)} ${period}`;
   return [
     ...(flows.length === 0 ? [none] : linesOf(shown)),
-    ...(flows.length > 0 && !isWholeHour ? [`these are the ${soughtText({ ...selection, ends: [] })} ${period}`] : []),
+    ...(flows.length > 0 && !isWholePeriod
+      ? [`these are the ${soughtText({ ...selection, ends: [] })} ${period}`]
+      : []),
     ...lossLines(view, selection),
     ...hintLines(flows, selection),
   ].join("\n");
@@ -97,7 +101,10 @@ export function weekText({ hosts }: FlowRecordsView, selection: Selection): stri
     };
   });
   const head = { cells: ["FROM", "TO", "PORT", "ANSWERED", "FIRST", "LAST", "VERDICT"], remedies: [] };
-  const list = rows.length === 0 ? [`no ${soughtText(selection)} are recorded`] : linesOf([head, ...rows]);
+  const list =
+    rows.length === 0
+      ? [`no ${soughtText(selection)} are recorded ${periodText(selection)}`]
+      : linesOf([head, ...rows]);
   return [...list, ...watchedLines(hosts), ...gapLines(hosts), ...hintLines(recorded, selection)].join("\n");
 }
 
@@ -137,6 +144,10 @@ function hintLines(flows: readonly RecordedFlowView[], { denied }: Selection): r
   const lacking = flows.flatMap(({ missing = [] }) => missing.filter(({ state }) => state === "missing"));
   if (!denied) return lacking.length > 0 ? ["to see how to allow a denied connection, add --denied"] : [];
   return lacking.some(({ scope }) => scope === "mesh") ? ["a command that contains --mesh must run on an admin"] : [];
+}
+
+function periodText({ sinceMs = hourMs }: Selection): string {
+  return `in the last ${sinceMs === hourMs ? "hour" : duration(sinceMs)}`;
 }
 
 function soughtText({ ends, denied }: Selection): string {

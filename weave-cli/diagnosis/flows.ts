@@ -1,36 +1,42 @@
-/** `weave flows`: the connections of this host's containers in the last hour, or those of the last week. */
+/** `weave flows`: the connections of containers, from the router's live table or from the week's record. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../../api/client.ts";
+import { invalidField } from "../../api/error.ts";
 import type { FlowsView, FlowView } from "../../api/mesh-map.ts";
 import { exitStatuses } from "../exit-code.ts";
 import { note, print, printNext } from "../output.ts";
-import { flowsText, headOf, linesOf, lossLines, rowOf, type Selection, weekText } from "./flows-text.ts";
+import { flowsText, headOf, hourMs, linesOf, lossLines, rowOf, type Selection, weekText } from "./flows-text.ts";
 
 export interface FlowsOptions {
   readonly json?: boolean;
   readonly denied?: boolean;
   readonly follow?: boolean;
-  readonly week?: boolean;
-  /** Like `week`, but lists the connections of all hosts. */
-  readonly all?: boolean;
+  /** The period to list, in milliseconds. The default is an hour. */
+  readonly since?: number;
+  readonly allHosts?: boolean;
 }
 
 const everyMs = 1_000;
 
 /** @param ends if not empty, only flows whose source or destination matches one of these texts are listed */
 export async function flows(ends: readonly string[], options: FlowsOptions): Promise<void> {
-  const { json = false, denied = false, follow = false, week = false, all = false } = options;
+  const { json = false, denied = false, follow = false, since, allHosts = false } = options;
   const client = new WeaveClient();
-  const selection = { ends: [...ends], denied };
-  if (week || all) {
-    const records = await client.call("GET /v1/flows/week", { ...selection, hosts: all ? "all" : "self" });
-    print({ json }, records, (view) => weekText(view, selection));
-    if (records.hosts.some(({ state }) => state !== "answered")) process.exitCode = exitStatuses.timeout.status;
-    return;
+  const selection = { ends: [...ends], denied, ...(since !== undefined && { sinceMs: since }) };
+  const sinceMs = since ?? hourMs;
+  if (follow && sinceMs > hourMs)
+    throw invalidField("since", "--follow can start at most an hour ago. Use --since 1h, or omit --follow");
+  if (!allHosts && sinceMs <= hourMs) {
+    const read = () => client.call("GET /v1/flows", selection);
+    if (follow) return followFlows(read, selection, json);
+    const view = await read();
+    // Only the record reaches back before the router's start. But the form of the JSON must depend on the flags alone,
+    // so scripts get the live table, whose `countedMs` says how much of the period it covers.
+    if (json || view.countedMs >= (since ?? 0)) return print({ json }, view, (shown) => flowsText(shown, selection));
   }
-  const read = () => client.call("GET /v1/flows", selection);
-  if (follow) return followFlows(read, selection, json);
-  print({ json }, await read(), (view) => flowsText(view, selection));
+  const records = await client.call("GET /v1/flows/week", { ...selection, sinceMs, hosts: allHosts ? "all" : "self" });
+  print({ json }, records, (view) => weekText(view, { ...selection, sinceMs }));
+  if (records.hosts.some(({ state }) => state !== "answered")) process.exitCode = exitStatuses.timeout.status;
 }
 
 /** Prints the flows so far, oldest first, and then each flow again whenever its client has sent more. */

@@ -248,6 +248,6 @@ test("an upgrade of all hosts keeps a connection open, and the record of flows",
   }
   await on("server", "weave cluster k3s");
   await expectOutput("house", "docker exec shop-site-1 sh -c ': >/tmp/stop; busybox cat /tmp/replies'", "survived");
-  expect(await on("cloud1", "weave flows --week")).toMatch(/^once .*downloads.example.net/m);
+  expect(await on("cloud1", "weave flows --since 7d")).toMatch(/^once .*downloads.example.net/m);
   await expectEverything();
 });

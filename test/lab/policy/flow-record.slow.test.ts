@@ -52,10 +52,21 @@ test("doctor, trace and the packets of DNS queries are not flows on either host,
 
 test("only an admin gets another host's record", async () => {
   expect(await recordsAt("h2", "all")).toMatchObject([{ state: "answered" }, { state: "refused", flows: [] }]);
-  expect(await sh("h1", "weave flows --all h1c1")).toMatch(
+  expect(await sh("h1", "weave flows --all-hosts h1c1")).toMatch(
     /h1c1 \(h1\) +\S*h2c1 \(h2\) +tcp\/80 +yes .*watched for \d/s,
   );
-  expect(await sh("h2", "weave flows --all || echo $?")).toMatch(/h1 refused to answer.*\n6$/);
+  expect(await sh("h2", "weave flows --all-hosts || echo $?")).toMatch(/h1 refused to answer.*\n6$/);
+});
+
+test("--since chooses between the live table and the record, and is at most a week", async () => {
+  const fieldsOf = async (...flags: string[]) => Object.keys(await lab.json<object>("h1", "flows", ...flags));
+  expect(await fieldsOf("--since=30m")).toContain("countedMs");
+  expect(await fieldsOf("--since=2h")).toEqual(["hosts"]);
+  expect(await sh("h1", "weave flows --since 1s")).not.toContain("watched for");
+  // The router is younger than this period.
+  expect(await sh("h1", "weave flows --since 59m")).toMatch(/ANSWERED.*h1c1/s);
+  for (const flags of [["--since=8d"], ["--since=2h", "--follow"]])
+    expect((await lab.exec("h1", "weave", "flows", ...flags)).status).toBe(2);
 });
 
 test("the visitors of a published port are one row, and 20,000 of them hide no other connection", async () => {
@@ -80,7 +91,7 @@ for at in range(${count}):
     "internet null -> container web tcp/80 answered",
     "internet null -> container web tcp/80 answered",
   ]);
-  expect((await sh("h1", "weave flows --week web")).match(/^\(visitors\) +web +tcp\/80 /gm)).toHaveLength(1);
+  expect((await sh("h1", "weave flows --since 7d web")).match(/^\(visitors\) +web +tcp\/80 /gm)).toHaveLength(1);
   expect((await recordsAt("h1"))[0]?.incomplete).toEqual([]);
   await soon(async () => (await sh("h1", "weave flows web")).match(/^\(visitors\) +web +tcp\/80 /gm)).toHaveLength(1);
 });

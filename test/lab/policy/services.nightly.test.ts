@@ -139,7 +139,7 @@ for kind in socket.SOCK_STREAM, socket.SOCK_DGRAM:
 test("flows name the service and its replicas, and the suggested policies keep the connections working", async () => {
   await soon(() => outputOf("flows web")).toMatch(/client +blue \(service web\) +tcp\/80/);
   expect(await outputOf("flows web")).not.toMatch(/247\.67|feed/);
-  await soon(() => outputOf("flows --all web")).toMatch(/client \(h1\) +green \(h3, service web\) +tcp\/80 +yes/);
+  await soon(() => outputOf("flows --all-hosts web")).toMatch(/client \(h1\) +green \(h3, service web\) +tcp\/80 +yes/);
   const file = `${lab.folder}/suggested.yaml`;
   const suggested = await sh("h1", `weave policy suggest | tee ${file}`);
   expect(suggested).not.toContain("247.67");
