@@ -492,7 +492,7 @@ const notAdmin: Refusal = {
   kind: "refused",
   code: "NOT_AN_ADMIN",
   message:
-    "this host is not an admin of the mesh, so other hosts would refuse the change. Run the command on an admin. If none is left, run weave recover first",
+    "this host is not an admin of the mesh, so other hosts would refuse the change. Run the command on an admin. If none is left, run weave admin add first",
 };
 const confined: Refusal = {
   kind: "refused",

@@ -156,7 +156,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       if (!founding && !ipam.range)
         throw apiError(
           "NOT_A_MEMBER",
-          "this host waits to join the mesh of its token. weave status shows why. If all other hosts are lost, run weave recover first",
+          "this host waits to join the mesh of its token. weave status shows why. If all other hosts are lost, run weave admin add first",
         );
       if (founding?.isLost && founding.missing.length > 0)
         throw apiError("NOT_A_MEMBER", lostRingText(founding.missing));

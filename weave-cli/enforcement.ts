@@ -134,9 +134,7 @@ async function withFingerprint(client: Client, report: EnforcementView): Promise
   if (!report.hosts.some(({ cause }) => cause === "old-key")) return report;
   const { fingerprint } = await client.call("GET /v1/members");
   const hosts = report.hosts.map((host) =>
-    host.cause === "old-key"
-      ? { ...host, remedy: `On ${host.name}, run: weave recover --accept ${fingerprint}` }
-      : host,
+    host.cause === "old-key" ? { ...host, remedy: `On ${host.name}, run: weave admin trust ${fingerprint}` } : host,
   );
   return { ...report, hosts };
 }

@@ -41,7 +41,7 @@ export interface NodeRoleDeps extends Context {
    * Whether the router runs in a cluster's pod. The host is then a dedicated node, which does not need the node role.
    */
   readonly isDedicated: boolean;
-  /** Whether this is the mesh's recovery key, or was until `weave recover --new` replaced it. */
+  /** Whether this is the mesh's recovery key, or was until `weave admin rotate` replaced it. */
   isKeyOfMesh(recoveryKey: PeerKey): boolean;
   disconnect(pod: EndpointRow): Promise<void>;
   /** Removes from this host the cluster's policies, and the Services that the cluster offers to the mesh. */
@@ -211,7 +211,7 @@ export class NodeRole implements Feature {
     const { admission, hosts } = members();
     const member = hosts.find(({ peer, state }) => peer === host && state !== "ejected");
     if (admission !== "invitation")
-      throw refused("a cluster needs a mesh with invitations. To replace a password, run weave recover --new");
+      throw refused("a cluster needs a mesh with invitations. To replace a password, run weave admin rotate");
     if (settings().isRouted)
       throw refused("a node needs an address on the mesh, which hosts of a routed mesh lack. Use an empty machine");
     if (member === undefined) throw refused("the host is not a member of a mesh. See weave status");

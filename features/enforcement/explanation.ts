@@ -42,11 +42,11 @@ export function explain(outcome: HostOutcome | undefined, circumstances: Circums
     return pending("busy", `is still working${details}`, `Run weave status --ready --wait 60s on ${name}.`);
   // A host with the previous recovery key may still take this host for an admin, and yet refuse its new records.
   if (hasNewKey && (isOtherKeySeen || (isAdmin && cause === "not-admin"))) {
-    const remedy = `Run weave recover --accept FINGERPRINT on ${name}, with the fingerprint from weave host ls --json on this host.`;
+    const remedy = `Run weave admin trust FINGERPRINT on ${name}, with the fingerprint from weave host ls --json on this host.`;
     return pending("old-key", "has not accepted the new recovery key", remedy);
   }
   if (isAdmin && cause === "not-admin") {
-    const remedy = `Run weave status on ${name}. If it has a new recovery key, this host must accept that with weave recover --accept FINGERPRINT.`;
+    const remedy = `Run weave status on ${name}. If it has a new recovery key, this host must accept that with weave admin trust FINGERPRINT.`;
     return pending("not-admin", "does not accept this host as an admin", remedy);
   }
   const remedy = `Run weave doctor on ${name}: a slow connection or a wrong clock delays records.`;

@@ -18,7 +18,7 @@ export interface Secret {
 export const newTokenAdvice =
   "run `weave invite --cluster NAME` on an admin host, and give the cluster its token: by `helm upgrade` with the value join, or by `weave cluster k3s --token TOKEN`";
 
-export const lostSecretAdvice = `Restore the Secret from your backup. To replace it: if the cluster joined its mesh, ${newTokenAdvice}. If it founded the mesh, run \`weave recover --new\` in the controller's pod, run the command that it prints on all other hosts, and move the new recovery phrase from its file into the Secret`;
+export const lostSecretAdvice = `Restore the Secret from your backup. To replace it: if the cluster joined its mesh, ${newTokenAdvice}. If it founded the mesh, run \`weave admin rotate\` in the controller's pod, run the command that it prints on all other hosts, and move the new recovery phrase from its file into the Secret`;
 
 /** @throws KUBE_CONFIG_INVALID */
 export function readSecret(file: string): Secret {

@@ -114,7 +114,7 @@ export class Admin {
     if (request.kind === "eject" && this.#membership.isAdmin(request.peer)) return mustBeDismissed(request);
     return refused(
       "NOT_AN_ADMIN",
-      `${text}. No admin is reachable now. To make this host an admin, run weave recover, which needs the recovery phrase`,
+      `${text}. No admin is reachable now. To make this host an admin, run weave admin add, which needs the recovery phrase`,
     );
   }
 
@@ -413,7 +413,7 @@ export class Admin {
         ? done
         : refused(
             "HOST_IS_ADMIN",
-            `cannot confine ${name}: it is an admin. Run weave recover --new on another host first, or weave recover --dismiss ${name} if ${name} never had the recovery phrase`,
+            `cannot confine ${name}: it is an admin. Run weave admin rotate on another host first, or weave admin rm ${name} if ${name} never had the recovery phrase`,
           );
     // A repeated request must not raise the revision of the terms. The higher revision wins when a partition heals, so
     // the repetition would override another admin's change.
@@ -561,11 +561,11 @@ const tooManyNetworks = refused(
 );
 const full = refused(
   "ADMIN_FULL",
-  `this admin has admitted ${admissionsMax} hosts, which is its limit: make another host an admin with weave recover`,
+  `this admin has admitted ${admissionsMax} hosts, which is its limit: make another host an admin with weave admin add`,
 );
 const noRoomToEject = refused(
   "ADMIN_FULL",
-  `this admin has reached its limit of ${statementsMax} records: run the command on another admin, or make one with weave recover`,
+  `this admin has reached its limit of ${statementsMax} records: run the command on another admin, or make one with weave admin add`,
 );
 
 function displacedAdminWarning({ name }: NamedPeer): string {
@@ -590,7 +590,7 @@ function without(key: PeerKey): InvitationsChange {
 }
 
 function mustBeDismissed({ name }: NamedPeer): MembersReply {
-  return refused("HOST_IS_ADMIN", `${name} is an admin: dismiss it first with weave recover --dismiss HOST`);
+  return refused("HOST_IS_ADMIN", `${name} is an admin: dismiss it first with weave admin rm HOST`);
 }
 
 function admissionUnknown({ name }: NamedPeer): MembersReply {

@@ -112,7 +112,7 @@ test("while no admin is reachable, refusals name the recovery", () => {
   home.exchange(admin);
   const refusal = (body: MembersRequest) => {
     const code = home.request(body);
-    return [code, JSON.stringify(home.sent.findLast(({ kind }) => kind === "reply")).includes("weave recover")];
+    return [code, /weave admin (add|rm)/.test(JSON.stringify(home.sent.findLast(({ kind }) => kind === "reply")))];
   };
   const invitation = { kind: "invite", secret: new Uint8Array(16), uses: 1, seconds: 60 } as const;
   const removal = { kind: "eject", peer: admin.key, name: "h1", releaseSeconds: 0 } as const;

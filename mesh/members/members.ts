@@ -724,7 +724,7 @@ const meshIsOpen = refused(
 );
 const meshHasPassword = refused(
   "MESH_HAS_PASSWORD",
-  "this mesh has a password, so every host has all rights. Add a host with `weave launch --password-file FILE HOST`, or replace the password with invitations: `weave recover --new`",
+  "this mesh has a password, so every host has all rights. Add a host with `weave launch --password-file FILE HOST`, or replace the password with invitations: `weave admin rotate`",
 );
 const limitIsFull = refused(
   "API_REQUEST_INVALID",

@@ -137,7 +137,7 @@ function warningsOf(
   if (status.members.otherKeySeen)
     add(
       "members",
-      "a neighbour has another recovery key, so it and this host ignore each other's admins, with their policies, removals and revocations. Run weave status on the host where weave recover --new was run: it names the hosts that must still run weave recover --accept FINGERPRINT",
+      "a neighbour has another recovery key, so it and this host ignore each other's admins, with their policies, removals and revocations. Run weave status on the host where weave admin rotate was run: it names the hosts that must still run weave admin trust FINGERPRINT",
     );
   if (ipam.refused > 0) add("addresses", `${ipam.refused} address records were refused because a limit was reached`);
   if (status.values.crowding !== undefined)

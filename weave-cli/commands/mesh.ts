@@ -130,33 +130,6 @@ export function addCommands(program: Command): void {
     .option("--ipalloc-range <CIDR>", "range of the containers' addresses", defaultRange)
     .action(lazily(async () => (await import("../membership/prepare.ts")).prepare));
 
-  withWaitOptions(
-    command(program, {
-      usage: "recover",
-      summary: "Make this host an admin, with the recovery phrase",
-      details:
-        "Use it to add a second admin, or to replace one that is lost or stolen. It asks for the phrase. If the phrase itself is lost or stolen, use --new.",
-      examples: [
-        ["recover", ""],
-        ["recover --dismiss host1", "replace the admin host1; members that this host knows stay"],
-        ["recover --new", "replace the phrase; prints the command for all other hosts"],
-      ],
-    }),
-  )
-    .option("--dismiss <HOST>", "make the admin HOST an ordinary member; repeatable", repeated)
-    .addOption(
-      new Option("--new", "make a new phrase, and dismiss all other admins").conflicts(["dismiss", "phraseFile"]),
-    )
-    .addOption(
-      new Option("--accept <FINGERPRINT>", "accept the new phrase of another host").conflicts([
-        "new",
-        "dismiss",
-        "phraseFile",
-      ]),
-    )
-    .option("--phrase-file <FILE>", "read the phrase from FILE")
-    .action(lazily(async () => (await import("../membership/members.ts")).recover));
-
   command(program, {
     usage: "set [settings...]",
     summary: "List or change the router's options",

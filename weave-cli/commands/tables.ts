@@ -14,6 +14,7 @@ const tables: readonly Table[] = [
     load: () => import("./mesh.ts"),
   },
   { everyday: ["host"], load: () => import("./hosts.ts") },
+  { everyday: [], load: () => import("./admins.ts") },
   { everyday: [], load: () => import("./cluster.ts") },
   { everyday: ["ps", "attach", "expose"], load: () => import("./containers.ts") },
   { everyday: ["network"], load: () => import("./networks.ts") },

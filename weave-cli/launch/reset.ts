@@ -57,7 +57,7 @@ export async function reset(options: { readonly json?: boolean; readonly force?:
       ...done.removed.map((what) => `removed ${what}`),
       ...(wasEnabled ? ["the router no longer starts at boot"] : []),
       ...(losses?.role === "the only admin"
-        ? ["the mesh has no admin now. If other hosts remain, run weave recover on one"]
+        ? ["the mesh has no admin now. If other hosts remain, run weave admin add on one"]
         : []),
       running?.router.fenced
         ? "the other host with this identity stays in the mesh, and recovers by itself"
@@ -97,7 +97,7 @@ function assertHarmless(losses: Losses | undefined): void {
     "nothing was reset, because this host is in use.",
     ...(containers.length > 0 ? [`These containers would lose their network: ${containers.join(", ")}.`] : []),
     ...(role === null ? [] : [`This host is ${role} of its mesh.`]),
-    ...(role === "the only admin" ? ["To keep the mesh, first run weave recover on another host."] : []),
+    ...(role === "the only admin" ? ["To keep the mesh, first run weave admin add on another host."] : []),
     "To reset this host anyway, run weave reset --force",
   ];
   throw cliError("RESET_REFUSED", lines.join("\n"), { containers: containers.length, admin: role !== null });

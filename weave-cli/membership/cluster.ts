@@ -63,7 +63,7 @@ export async function warnIfAdminNode(client: WeaveClient, host?: string): Promi
   if (state !== "admin" || nodeRole?.state !== "approved") return;
   note(`weave: warning: ${name} is an admin of the mesh, and the admins of the cluster ${nodeRole.cluster} are root on each of its nodes.
 They, and all who may run a privileged pod, can now invite and eject hosts, change every policy, and read a recovery phrase that is still on that disk.
-To avoid that, run weave recover --new on a host that is not a node, and then weave invite --cluster ${nodeRole.cluster} there for a new token.`);
+To avoid that, run weave admin rotate on a host that is not a node, and then weave invite --cluster ${nodeRole.cluster} there for a new token.`);
 }
 
 /** Finds a member by its name, id or key. Without `host`, returns this host's own entry. */

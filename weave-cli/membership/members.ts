@@ -1,6 +1,6 @@
-/** `weave invite` and `weave recover`, and the ejection and the table of members for `weave host rm` and `ls`. */
+/** `weave invite`, the recovery phrase, and the ejection and the table of members for `weave host rm` and `ls`. */
 
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline/promises";
 import { WeaveClient } from "../../api/client.ts";
 import { defaultInvitation, neverExpires, usesMax } from "../../api/defaults.ts";
@@ -21,8 +21,6 @@ import { type Change, printEnforced, type WaitOptions } from "../enforcement.ts"
 import { note, print } from "../output.ts";
 import { removeEach } from "../remove-each.ts";
 import { duration, table } from "../render.ts";
-import { readSettings, storedValue, storeSettings, withChanges } from "../service/stored-settings.ts";
-import { warnIfAdminNode } from "./cluster.ts";
 
 export interface InviteOptions extends WaitOptions {
   readonly uses?: string;
@@ -157,7 +155,7 @@ function usesOf(text: string): number {
   throw invalidField("uses", `--uses ${text} is not valid. Use a number from 1 to ${usesMax}`);
 }
 
-interface PhraseOptions extends WaitOptions {
+export interface PhraseOptions extends WaitOptions {
   readonly phraseFile?: string;
 }
 
@@ -230,7 +228,7 @@ function ejectionText(hosts: string, now: boolean, hadAddresses: boolean): strin
 }
 
 const lockOutAdvice = {
-  password: "every host with the password can join. To replace the password with invitations, run weave recover --new",
+  password: "every host with the password can join. To replace the password with invitations, run weave admin rotate",
   open: "every host that reaches an open mesh can join it",
 };
 
@@ -253,74 +251,19 @@ function tokenNotes(before: MembersView, after: MembersView): readonly string[] 
   return [...nodes, ...invitations];
 }
 
-export interface RecoverOptions extends PhraseOptions {
-  readonly dismiss?: readonly string[];
-  readonly new?: boolean;
-  /** The fingerprint of another host's new recovery key, which this host shall accept. */
-  readonly accept?: string;
-}
-
-const reviewAdvice = `All admissions, ejections and policies stay. If an attacker had an admin's rights, check them:
+export const reviewAdvice = `All admissions, ejections and policies stay. If an attacker had an admin's rights, check them:
   weave host ls      correct with weave host rm and weave host readmit
   weave policy ls    correct with weave apply and weave policy rm`;
 
-export async function recover({ dismiss = [], ...options }: RecoverOptions): Promise<void> {
-  const { json = false } = options;
-  const client = new WeaveClient();
-  if (options.new === true) {
-    const key = await client.call("POST /v1/members/recovery-key");
-    warnOfLosses(key);
-    forgetPassword();
-    const status = await client.call("GET /v1/status");
-    const file = recoveryPhraseFile(status.router.stateDirectory);
-    // The file is missing in the pod of a cluster's controller, which has the router's socket but not its files.
-    if (existsSync(file)) showRecoveryPhrase(status);
-    else note(`weave: the recovery phrase is in ${file} on ${status.router.name}`);
-    print(
-      { json },
-      { changed: true, ...key },
-      ({ fingerprint }) =>
-        `this host is the only admin now. On every other host, run:\n\n  weave recover --accept ${fingerprint}\n\nUntil then, a host trusts the old phrase and the old admins. Such hosts are listed by weave status, under Restrictions.\n\n${reviewAdvice}`,
-    );
-  } else if (options.accept !== undefined) {
-    note("weave: waiting for the records of the new recovery key, up to 30 s");
-    const answer = await client.call("PUT /v1/members/recovery-key", { fingerprint: options.accept });
-    forgetPassword();
-    print({ json }, answer, () => "this host uses the new recovery key");
-  } else {
-    const hasPhrase = (await client.call("GET /v1/members")).admission === "invitation";
-    const answer = await client.call("POST /v1/members/recover", {
-      ...(hasPhrase && { phrase: await readPhrase(options) }),
-      dismiss,
-    });
-    warnOfLosses(answer);
-    const result = { ...answer, ...(await client.call("GET /v1/members")) };
-    const render = (members: MembersView) =>
-      `this host is an admin, and dismissed ${dismiss.join(" ")}\n\n${membersText(members)}\n\n${reviewAdvice}\n`;
-    if (dismiss.length === 0) print({ json }, result, () => "this host is an admin");
-    else await printEnforced(client, options, { kinds: ["members"], except: dismiss }, result, render);
-  }
-  await warnIfAdminNode(client);
-}
-
-function warnOfLosses({ warnings }: { readonly warnings: readonly string[] }): void {
+export function warnOfLosses({ warnings }: { readonly warnings: readonly string[] }): void {
   for (const warning of warnings) note(`weave: warning: ${warning}`);
-}
-
-/**
- * Removes the password file from weave.conf. The recovery phrase has replaced the password, so the next launch must not
- * need that file.
- * @throws SETUP_NOT_POSSIBLE
- */
-function forgetPassword(): void {
-  if (storedValue("password-file")) storeSettings(withChanges(readSettings(), new Map([["password-file", undefined]])));
 }
 
 /**
  * Reads the recovery phrase from `--phrase-file`, or else from the terminal or the first line of standard input.
  * @throws CONFIG_FILE_UNREADABLE, RECOVERY_PHRASE_WRONG
  */
-async function readPhrase({ phraseFile: file }: PhraseOptions): Promise<string> {
+export async function readPhrase({ phraseFile: file }: PhraseOptions): Promise<string> {
   if (file !== undefined)
     try {
       return readFileSync(file, "utf8").trim();

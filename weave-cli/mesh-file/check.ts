@@ -87,7 +87,7 @@ function checkHostNetworks(file: ReadFile, mesh: Mesh, name: string, host: Host)
   if (granted !== undefined && isOnAdmin(mesh) && identityOf(file, mesh, name).member?.state === "admin")
     throw file.errorAt(
       ["hosts", name, "confinement"],
-      `cannot confine ${name}: it is an admin. Run weave recover --new on another host first`,
+      `cannot confine ${name}: it is an admin. Run weave admin rotate on another host first`,
     );
 }
 

@@ -45,7 +45,7 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
   test("the Secret makes a host outside an admin", limit, async () => {
     const file = join(folder(), "phrase");
     await writeFile(file, secretText);
-    await lab.ok(outside, "weave", "recover", `--phrase-file=${file}`);
+    await lab.ok(outside, "weave", "admin", "add", `--phrase-file=${file}`);
     await lab.ok(outside, "weave", "policy", "rm", "closed");
     await expect.poll(() => onController("policy", "ls"), patient).not.toContain("closed");
   });
@@ -61,10 +61,10 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
       await expect.poll(controllerLog, patient).toContain("Restore the Secret");
       await routersRun();
       const { router } = JSON.parse(await onController("status", "--json")) as StatusView;
-      const { fingerprint } = JSON.parse(await onController("recover", "--new", "--json"));
+      const { fingerprint } = JSON.parse(await onController("admin", "rotate", "--json"));
       for (const node of nodes.filter((name) => name !== router.name))
-        await inPod(await routerPodOf(node), "weave", "recover", "--accept", fingerprint);
-      await lab.ok(outside, "weave", "recover", "--accept", fingerprint);
+        await inPod(await routerPodOf(node), "weave", "admin", "trust", fingerprint);
+      await lab.ok(outside, "weave", "admin", "trust", fingerprint);
       const phrase = await inPod(await routerPodOf(router.name), "cat", "/var/lib/weave/recovery-phrase");
       await writeFile(join(folder(), "phrase"), phrase);
       await kubectl("--namespace=weave", "delete", "secret", "weave-admin");
@@ -80,11 +80,9 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
     async () => {
       await kubectl("delete", `--filename=${manifests}`, "--timeout=300s");
       const { members: all } = await lab.json<MembersView>(outside, "host", "ls");
-      const dismissals = all.flatMap(({ key, state, cluster }) =>
-        state === "admin" && cluster ? `--dismiss=${key}` : [],
-      );
+      const dismissals = all.flatMap(({ key, state, cluster }) => (state === "admin" && cluster ? key : []));
       // The nodes' routers are gone, while their datapath processes may still run. They learn of the dismissals later.
-      const words = ["recover", `--phrase-file=${join(folder(), "phrase")}`, "--timeout=0", ...dismissals];
+      const words = ["admin", "rm", `--phrase-file=${join(folder(), "phrase")}`, "--timeout=0", ...dismissals];
       const { status, stdout, stderr } = await lab.exec(outside, "weave", ...words);
       expect(stdout, stderr).toContain("this host is an admin");
       expect(status === 0 || stderr.includes("NOT_ENFORCED"), stderr).toBe(true);

@@ -139,7 +139,7 @@ test("a new server gets nothing until the admin trusts it, and then every servic
 
 test("diff names the admin whose settings a file would replace", async () => {
   const phrase = join(labFolder(lab.name), home, "state", "recovery-phrase");
-  await weave(office, `recover --phrase-file ${phrase}`);
+  await weave(office, `admin add --phrase-file ${phrase}`);
   const text = readFileSync(file(), "utf8")
     .replace("confinement: [ weave ]", "confinement: none")
     .replace("printer", "laser")

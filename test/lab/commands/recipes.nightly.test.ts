@@ -104,7 +104,7 @@ describe("Ansible", () => {
   test("it founds no second mesh on a new admin, also while no router runs", { timeout: 600_000 }, async () => {
     await destroy("h2");
     for (const host of ["h1", "h3"]) await lab.sh(host, "weave stop");
-    expect(await output()).toMatch(/fatal: \[home\].*Run weave recover on another host/s);
+    expect(await output()).toMatch(/fatal: \[home\].*Run weave admin add on another host/s);
     await lab.sh("h2", "test ! -e /var/lib/weave/identity.json");
   });
 });

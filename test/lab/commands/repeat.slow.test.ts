@@ -77,14 +77,15 @@ const rows: readonly Row[] = [
   ["h1", "host unconfine office", ["host unconfine h9", 4]],
   ["h1", "host rm office", ["host rm ofice", 4]],
   ["h1", "host readmit office"],
-  ["h2", "recover --phrase-file phrase"],
+  ["h2", "admin add --phrase-file phrase", ["admin add h1 --phrase-file phrase", 2]],
+  ["h1", "admin rm office --phrase-file phrase", ["admin rm h9 --phrase-file phrase", 4]],
   ["h2", "stop"],
   ["h2", "reset --force"],
 ];
 
-/** They only read, run for ever, or make a new secret each time. `bootstrap` has a test of its own below, `cluster k3s` one in test/kubernetes/k3s-guides, and `egress` one in ../policy/egress-lists.slow.test.ts. */
+/** They only read, run for ever, or make a new secret each time. `bootstrap` and `admin trust` have tests of their own below, `cluster k3s` one in test/kubernetes/k3s-guides, and `egress` one in ../policy/egress-lists.slow.test.ts. */
 const declareNothing =
-  /^(diff|export|status|doctor|trace|map|logs|ps|ipam|flows|events|capture|report|version|completion|complete-words|man|kube-controller uninstall|invite|prepare|bootstrap|cluster k3s|egress .*|.* (ls|lookup|show|explain|suggest))$/;
+  /^(diff|export|status|doctor|trace|map|logs|ps|ipam|flows|events|capture|report|version|completion|complete-words|man|kube-controller uninstall|invite|prepare|bootstrap|admin (rotate|trust)|cluster k3s|egress .*|.* (ls|lookup|show|explain|suggest))$/;
 
 function leavesOf(command: Command): readonly string[] {
   return command.commands.flatMap((one) =>
@@ -141,6 +142,9 @@ describe("two hosts", () => {
       if (wrong) expect.soft((await shell(host, `weave ${wrong[0]}`)).status, wrong[0]).toBe(wrong[1]);
       const named = /printer=(\S+)/.exec(line)?.[1];
       if (named) expect.soft(await lab.ok("h1", "weave", "dns", "lookup", "printer")).toBe(`${named}\n`);
+      // h1 can demote the new admin only after it has learned of the appointment.
+      if (line.startsWith("admin add"))
+        await expect.poll(() => lab.ok("h1", "weave", "admin", "ls"), { timeout: 60_000 }).toMatch(/^office /m);
       if (line !== "launch") continue;
       // With a token for all networks, `network accept` would have nothing to change.
       const { token } = await lab.client("h1").call("POST /v1/members/invitations", { networks: ["weave"] });
@@ -173,9 +177,9 @@ describe("two hosts", () => {
       [false, ""],
     ]);
     expect(await changed("h2", "join /etc/weave/token")).toBe(false);
-    const { fingerprint } = await lab.json<{ fingerprint: string }>("h1", "recover", "--new");
-    const accept = `recover --accept ${fingerprint}`;
-    expect([await changed("h2", accept), await changed("h2", accept)]).toEqual([true, false]);
+    const { fingerprint } = await lab.json<{ fingerprint: string }>("h1", "admin", "rotate");
+    const trust = `admin trust ${fingerprint}`;
+    expect([await changed("h2", trust), await changed("h2", trust)]).toEqual([true, false]);
     expect(await changed("h2", `join ${token}`)).toBe(false);
   });
 

@@ -73,7 +73,7 @@ beforeAll(async () => {
     }),
   );
   const phrase = (await sh(server, "cat /var/lib/weave/recovery-phrase")).trim();
-  await sh(home, `echo ${phrase} | weave recover --dismiss ${server}`);
+  await sh(home, `echo ${phrase} | weave admin rm ${server}`);
 });
 
 afterAll(async () => {

@@ -82,7 +82,7 @@ test("no ping is lost while each router is killed and started again, and weave e
 
 test("no ping is lost while the admin is replaced", async () => {
   await expectNoLoss(async () => {
-    await weave("h2", "recover", "--dismiss=h1", `--phrase-file=${recoveryPhraseFile(stateOf("h1"))}`);
+    await weave("h2", "admin", "rm", "h1", `--phrase-file=${recoveryPhraseFile(stateOf("h1"))}`);
     await lab.settled(...hosts);
     for (const host of hosts) expect(await membersOn(host)).toBe("h2 admin, h1 member, h3 member");
   });

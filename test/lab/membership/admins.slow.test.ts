@@ -38,7 +38,13 @@ test("a policy of the first admin reaches all hosts", async () => {
 
 test("the admin is replaced and ejected while it and a member are away: the member returns, the admin reports why not", async () => {
   for (const host of ["h1", "h4"]) await labKill(lab.name, host, "router");
-  expect(await withPhrase("h2", "recover")).toMatchObject({ status: 0 });
+  expect(await withPhrase("h2", "admin add h3")).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining("run weave admin add on h3"),
+  });
+  expect(await weave("h2", "admin", "ls")).not.toMatch(/^h[234] /m);
+  expect(await withPhrase("h2", "admin add h2")).toMatchObject({ status: 0 });
+  expect((await weave("h2", "admin", "ls")).match(/^h\d/gm)?.toSorted()).toEqual(["h1", "h2"]);
   expect((await lab.exec("h2", "weave", "host", "rm", "h1")).stderr).toContain("no recovery phrase was entered");
   // The datapath process of h4 still accepts the ejected host.
   expect(await withPhrase("h2", "host rm h1 --timeout 0")).toMatchObject({
@@ -57,17 +63,17 @@ test("the admin is replaced and ejected while it and a member are away: the memb
 test("a new recovery phrase loses no packet; a host that was away warns until it accepts the phrase too", async () => {
   await labKill(lab.name, "h4", "router");
   const ping = await startPing(lab, "h3c1", "h2c1");
-  const { fingerprint } = await lab.json<{ fingerprint: string }>("h3", "recover", "--new");
-  await weave("h2", "recover", "--accept", fingerprint);
+  const { fingerprint } = await lab.json<{ fingerprint: string }>("h3", "admin", "rotate");
+  await weave("h2", "admin", "trust", fingerprint);
   await labStart(lab.name, "h4");
   await until(async () => (await weave("h4", "status")).includes("another recovery key"), { what: "h4 to warn" });
-  await weave("h4", "recover", "--accept", fingerprint);
+  await weave("h4", "admin", "trust", fingerprint);
   for (const host of ["h2", "h3", "h4"]) expect(await weave(host, "status")).not.toContain("another recovery key");
   expect((await stopPings([ping]))[0]?.lost).toEqual([]);
   await restart("h4");
   await expectStates(["h2", "h3", "h4"], "h3 admin, h2 member, h4 member, h1 ejected");
   await expectWorking("h3", "h4");
-  expect((await withPhrase("h2", "recover")).stderr).toContain("this recovery phrase was replaced");
+  expect((await withPhrase("h2", "admin add")).stderr).toContain("this recovery phrase was replaced");
 });
 
 test("the ejected host joins again as a new one, and gets addresses from the ring of the earlier admins", async () => {

@@ -84,8 +84,8 @@ test("a port that `office` publishes shows the client's address, with a kernel p
 });
 
 test("the admin moves home and confines the server, which keeps `weave` and loses all else at once", async () => {
-  const { fingerprint } = await lab.json<{ fingerprint: string }>(home, "recover", "--new");
-  await Promise.all([vps, office].map((host) => weave(host, "recover", "--accept", fingerprint)));
+  const { fingerprint } = await lab.json<{ fingerprint: string }>(home, "admin", "rotate");
+  await Promise.all([vps, office].map((host) => weave(host, "admin", "trust", fingerprint)));
   await weave(home, "host", "confine", vps, "weave");
   await Promise.all([reaches(spy, cache, false), hasKernelPath(false)]);
   await lab.settled();

@@ -56,7 +56,7 @@ describe("with invitations", () => {
     expect(await tries("h2", "join", "--name=office", token)).toMatchObject(failure(5, "cancelled"));
 
     expect(await tries("h1", "reset")).toMatchObject(failure(5, "the only admin"));
-    expect(await weave("h1", "reset", "--force")).toContain("weave recover");
+    expect(await weave("h1", "reset", "--force")).toContain("weave admin add");
     await weave("h1", "launch");
     expect(await weave("h2", "join", await invite("h1"))).toMatch(/^office is ready.*\n.*not start at boot/);
     // The token has addresses of both families.
@@ -196,8 +196,8 @@ describe("with a password", () => {
     expect(await statesOn(other)).toContain(`${founder?.name} ejected`);
 
     // A recovery phrase replaces the password.
-    const { fingerprint } = await lab.json<{ fingerprint: string }>(remover, "recover", "--new");
-    await lab.ok(other, "weave", "recover", "--accept", fingerprint);
+    const { fingerprint } = await lab.json<{ fingerprint: string }>(remover, "admin", "rotate");
+    await lab.ok(other, "weave", "admin", "trust", fingerprint);
     await lab.ok(other, "sh", "-c", `rm ${passwordFile}; weave stop && weave launch`);
     await awaitReady(other);
     expect(await lab.json<MembersView>(other, "host", "ls")).toMatchObject({ admission: "invitation", fingerprint });

@@ -33,7 +33,7 @@ beforeAll(async () => {
   for (const host of [home, office]) await weave(host, "forget", "10.99.0.4");
   const phrase = await lab.ok("h1", "cat", "/var/lib/weave/recovery-phrase");
   await lose("h1");
-  await lab.ok(home, "sh", "-c", 'echo "$0" | weave recover && echo "$0" | weave host rm h1', phrase);
+  await lab.ok(home, "sh", "-c", 'echo "$0" | weave admin add && echo "$0" | weave host rm h1', phrase);
 });
 
 test("a token without the new host's address has a warning", async () => {

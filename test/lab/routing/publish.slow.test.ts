@@ -98,8 +98,8 @@ test("a port that the host uses is refused, also at the end of a range", async (
 });
 
 test("a confined host waits for an admin's approval, and a running flow of large datagrams follows a move", async () => {
-  const { fingerprint } = await lab.json<{ fingerprint: string }>(home, "recover", "--new");
-  await Promise.all([vps, office].map((host) => sh(host, `weave recover --accept ${fingerprint}`)));
+  const { fingerprint } = await lab.json<{ fingerprint: string }>(home, "admin", "rotate");
+  await Promise.all([vps, office].map((host) => sh(host, `weave admin trust ${fingerprint}`)));
   await sh(home, `weave host confine ${vps} weave`);
   await start("game", "", echo("home"));
   await soon(() => lab.known(vps, "game")).not.toBe("");

@@ -181,14 +181,14 @@ except OSError: pass`;
     test("the recovery phrase is read without echo, and printed only to a terminal", async () => {
       const phraseOf = async (host: string) => (await lab.ok(host, "cat", "/var/lib/weave/recovery-phrase")).trim();
       const phrase = await phraseOf("h1");
-      const typed = await lab.ok("h2", "python3", "-c", onTerminal, phrase, "weave", "recover");
+      const typed = await lab.ok("h2", "python3", "-c", onTerminal, phrase, "weave", "admin", "add");
       expect(typed).toContain("this host is an admin");
       expect(typed).not.toContain(phrase);
 
-      const { stdout, stderr } = await lab.exec("h2", "weave", "recover", "--new");
+      const { stdout, stderr } = await lab.exec("h2", "weave", "admin", "rotate");
       expect(stderr).toContain("the recovery phrase is in /var/lib/weave/recovery-phrase");
       expect(stdout + stderr).not.toContain(await phraseOf("h2"));
-      const shown = await lab.ok("h2", "python3", "-c", onTerminal, "", "weave", "recover", "--new");
+      const shown = await lab.ok("h2", "python3", "-c", onTerminal, "", "weave", "admin", "rotate");
       expect(shown).toContain(await phraseOf("h2"));
     });
   });
