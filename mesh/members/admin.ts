@@ -326,7 +326,7 @@ export class Admin {
     )
       return refused(
         "ADMIN_FULL",
-        `${statement.open.length - 1} invitations are open: cancel some with weave invite --cancel ID`,
+        `${statement.open.length - 1} invitations are open: cancel some with weave invite rm ID`,
       );
     this.#sign([statement]);
     return done;

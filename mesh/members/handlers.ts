@@ -133,7 +133,8 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
     },
     "DELETE /v1/members/invitations/{id}": async ({ id }) => {
       const found = parts.status().invitations.find(({ invitation }) => shortId(invitation) === id);
-      if (!found) throw apiError("INVITATION_UNKNOWN", `no invitation ${id} is open; weave host ls lists them`, { id });
+      if (!found)
+        throw apiError("INVITATION_UNKNOWN", `no invitation ${id} is open; weave invite ls lists them`, { id });
       return declare({ kind: "cancel-invitation", invitation: found.invitation });
     },
     "POST /v1/members/admit": ({ peer }) => declare({ kind: "admit", ...hostCalled(parts, peer, true) }),

@@ -45,7 +45,7 @@ export function preparedWaitText({ awaits, missing }: NonNullable<RouterStatus["
   if (awaits === "user")
     return `${state}. It has met no running member of the mesh. It does not begin a new mesh, because its data is more than a day old, its clock is wrong, or a former member has dialled it. Start the other hosts, and check that they reach this host's TCP port. ${remedy}`;
   if (missing.length === 0) return `${state}. It is comparing its records with those of the other hosts`;
-  return `${state}. It waits for the records of ${abridged(missing, 16)}. Start these hosts, or remove them with \`weave host rm\` on another admin. To continue without their records, run \`weave bootstrap\` here, and then check \`weave host ls\``;
+  return `${state}. It waits for the records of ${abridged(missing, 16)}. Start these hosts, or remove them with \`weave host rm\` on another admin. To continue without their records, run \`weave bootstrap\` here, and then check \`weave host ls\` and \`weave invite ls\``;
 }
 
 /** Returns the message for an admin that has lost the address ring. `missing` names the members that it waits for. */

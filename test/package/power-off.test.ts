@@ -37,7 +37,8 @@ async function shutDown(verb: "poweroff" | "halt" | "reboot"): Promise<void> {
 
 /** The worker as the admin knows it. */
 async function workerState() {
-  const { members, invitations } = JSON.parse(await admin.ok(weave, "host", "ls", "--json")) as MembersView;
+  const { members } = JSON.parse(await admin.ok(weave, "host", "ls", "--json")) as MembersView;
+  const { invitations } = JSON.parse(await admin.ok(weave, "invite", "ls", "--json")) as MembersView;
   const { ipam } = JSON.parse(await admin.ok(weave, "status", "--json")) as StatusView;
   return {
     state: members.find(({ name }) => name === "worker")?.state,

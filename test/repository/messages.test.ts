@@ -29,7 +29,9 @@ const value = "VALUE";
 
 /** Words of the sentence that follow `weave` or a command with subcommands. Add yours if the test takes it for a command. */
 const prose = new Set(
-  "and closed command cuts give is itself mesh on or recovery router runs says shows speaks then there was".split(" "),
+  "and closed command cuts give here is itself mesh on or recovery router runs says shows speaks then there was without".split(
+    " ",
+  ),
 );
 
 test.for([...everydayCommands].filter((name) => name !== "lab"))("weave %s loads its own table only", async (name) => {

@@ -17,7 +17,7 @@ export function addCommands(program: Command): void {
 
   command(host, {
     usage: "ls",
-    summary: "List hosts with their ids and roles, and invitations",
+    summary: "List hosts with their ids and roles",
     details:
       "CLUSTER is the Kubernetes cluster of which a host is a node. NETWORKS are those that admins grant a host. LIMIT is the most that the host's own root allows, as that host reports it. weave status shows how this host reaches the others.",
     examples: [["host ls", ""]],
@@ -46,7 +46,7 @@ export function addCommands(program: Command): void {
       usage: "confine <host> <networks...>",
       summary: "Set the networks that a host may use",
       details:
-        "Run it on an admin. NETWORKS replace those that the host had; the default network is named weave. The command waits until the other hosts enforce the change, also for open connections. After weave route approve --use a confined host can use a route too.\n\nA host that joined with weave invite --network uses further networks only after its own root has run weave network accept.",
+        "Run it on an admin. NETWORKS replace those that the host had; the default network is named weave. The command waits until the other hosts enforce the change, also for open connections. After weave route approve --use a confined host can use a route too.\n\nIf its invitation named networks, the host uses further networks only after its own root has run weave network accept.",
       examples: [
         ["host confine vps weave", "only the default network"],
         ["host confine vps weave shop_back", ""],
@@ -60,7 +60,7 @@ export function addCommands(program: Command): void {
     usage: "unconfine <host>",
     summary: "Let a confined host use all networks and routes",
     details:
-      "Run it on an admin. A host that joined with weave invite --network uses the other networks only after root on that host has run weave network accept --all.",
+      "Run it on an admin. If its invitation named networks, the host uses the other networks only after root on that host has run weave network accept --all.",
     examples: [["host unconfine vps", ""]],
   }).action(checkingConfinement(lazily(async () => (await import("../membership/host.ts")).unconfine)));
 

@@ -43,7 +43,7 @@ export function addCommands(program: Command): void {
     ),
   );
 
-  withWaitOptions(
+  const invite = withWaitOptions(
     command(program, {
       usage: "invite",
       summary: "Print a token with which a new host can join",
@@ -57,7 +57,7 @@ export function addCommands(program: Command): void {
         ["invite --cluster shop", "for all nodes of a Kubernetes cluster"],
         ["invite --cluster shop --replace", "after the cluster's token was stolen"],
         ["invite --connect 203.0.113.10", "for a public host, if all members are behind NATs"],
-        ["invite --cancel 3f2a9c0b11de", "weave host ls shows the ID"],
+        ["invite ls", "list the open invitations"],
       ],
     }),
   )
@@ -95,9 +95,26 @@ export function addCommands(program: Command): void {
       repeated,
     )
     .option("--connect <ADDRESS>", "connect to the new host at this address, because it cannot reach a member")
-    .option("--cancel <ID>", "cancel an invitation instead")
     .addOption(allowOutdatedOption())
+    .enablePositionalOptions()
     .action(checkingConfinement(lazily(async () => (await import("../membership/members.ts")).invite)));
+
+  command(invite, {
+    usage: "ls",
+    summary: "List the open invitations",
+    details: "HOSTS shows how many hosts an invitation has admitted, and its limit. Tokens cannot be shown again.",
+    examples: [["invite ls", ""]],
+  }).action(lazily(async () => (await import("../membership/members.ts")).listInvitations));
+
+  withWaitOptions(
+    command(invite, {
+      usage: "rm <ids...>",
+      summary: "Cancel invitations, so that their tokens stop working",
+      details:
+        "Run it on an admin. IDS come from weave invite ls. Hosts that have already joined remain members; to remove one, use weave host rm.",
+      examples: [["invite rm 3f2a9c0b11de", ""]],
+    }),
+  ).action(lazily(async () => (await import("../membership/members.ts")).removeInvitations));
 
   command(program, {
     usage: "prepare <directory> <admins...>",

@@ -20,8 +20,8 @@ import {
 } from "./members.ts";
 
 export async function list(options: OutputOptions): Promise<void> {
-  const { members, ...mesh } = await new WeaveClient().call("GET /v1/members");
-  print(options, { ...mesh, invitations: [], members: members.filter(({ state }) => state === "admin") }, membersText);
+  const { invitations: _, members, ...mesh } = await new WeaveClient().call("GET /v1/members");
+  print(options, { ...mesh, members: members.filter(({ state }) => state === "admin") }, membersText);
 }
 
 export async function add(host: string | undefined, options: PhraseOptions): Promise<void> {

@@ -45,7 +45,7 @@ export async function bootstrap({ json = false }: { readonly json?: boolean }): 
   // A host that already has an address ring waits only if it is an admin from `weave prepare`, which gets its own text.
   const hasRing = (await client.call("GET /v1/status")).ipam.range !== null;
   const text = hasRing
-    ? "this admin has stopped waiting. If the mesh has run before, check its members and invitations with weave host ls"
+    ? "this admin has stopped waiting. If the mesh has run before, check its members with weave host ls and its invitations with weave invite ls"
     : "founded the mesh; the missing hosts join it when they connect";
   print({ json }, await client.call("POST /v1/found"), ({ changed }) =>
     changed ? text : "the mesh is founded already",

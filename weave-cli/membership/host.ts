@@ -13,7 +13,8 @@ import { note, type OutputOptions, print } from "../output.ts";
 import { type EjectOptions, eject, membersText, waitingText } from "./members.ts";
 
 export async function list({ json = false }: { readonly json?: boolean }): Promise<void> {
-  print({ json }, await new WeaveClient().call("GET /v1/members"), membersText);
+  const { invitations: _, ...hosts } = await new WeaveClient().call("GET /v1/members");
+  print({ json }, hosts, membersText);
 }
 
 export async function rename(host: string, name: string, { json = false }: { readonly json?: boolean }): Promise<void> {

@@ -14,11 +14,10 @@ import { portMappingTexts } from "../../api/port-mapping.ts";
 import type { StatusView } from "../../api/status.ts";
 import { takeoverWaitText } from "../../api/takeover-wait.ts";
 import type { WeaveError } from "../../base/error.ts";
-import { pushAll } from "../../base/lists.ts";
 import type { Millis } from "../../base/time.ts";
 import { warnOfClocks } from "../doctor/clock.ts";
 import { type Change, printEnforced, type WaitOptions } from "../enforcement.ts";
-import { note, print } from "../output.ts";
+import { note, type OutputOptions, print } from "../output.ts";
 import { removeEach } from "../remove-each.ts";
 import { duration, table } from "../render.ts";
 
@@ -32,7 +31,6 @@ export interface InviteOptions extends WaitOptions {
   readonly expires?: Millis;
   readonly address?: readonly string[];
   readonly connect?: string;
-  readonly cancel?: string;
   readonly allowOutdated?: boolean;
 }
 
@@ -41,11 +39,6 @@ const cancellation: Change = { kinds: ["invitations"] };
 export async function invite(options: InviteOptions): Promise<void> {
   const { json = false } = options;
   const client = new WeaveClient();
-  if (options.cancel !== undefined) {
-    const answer = await client.call("DELETE /v1/members/invitations/{id}", { id: options.cancel });
-    await printEnforced(client, options, cancellation, answer, () => `invitation ${options.cancel} is cancelled`);
-    return;
-  }
   const uses = options.uses === undefined ? undefined : usesOf(options.uses);
   const invited = await client.call("POST /v1/members/invitations", {
     replace: options.replace === true,
@@ -109,6 +102,19 @@ A new host can join if it is in the network of one of these addresses. If it is 
   - if only the new host has one, make another token: weave invite --connect ADDRESS
   - if no host has one, ${mapping}, then invite again
   - or connect both hosts with Tailscale or WireGuard, then invite again: see docs/guides/vpn.md`);
+}
+
+export async function listInvitations(options: OutputOptions): Promise<void> {
+  const { invitations } = await new WeaveClient().call("GET /v1/members");
+  print(options, { invitations }, invitationsText);
+}
+
+export async function removeInvitations(ids: readonly string[], options: WaitOptions): Promise<void> {
+  const client = new WeaveClient();
+  const removal = await removeEach(ids, options, (id) => client.call("DELETE /v1/members/invitations/{id}", { id }));
+  await printEnforced(client, options, cancellation, removal, ({ removed, absent }) =>
+    [...removed, ...absent].map((id) => `invitation ${id} is cancelled`).join("\n"),
+  );
 }
 
 export async function warnOfDenials(client: WeaveClient, cluster: string): Promise<void> {
@@ -245,7 +251,7 @@ function tokenNotes(before: MembersView, after: MembersView): readonly string[] 
   const invitations = before.invitations.flatMap(({ id, cluster }) => {
     if (cluster !== null || !ejected.some(({ invitation }) => invitation === id)) return [];
     return open.has(id)
-      ? `weave: warning: invitation ${id} stays valid. Its token admits anyone who has it, also an ejected host with a new key. To end this: weave invite --cancel ${id}`
+      ? `weave: warning: invitation ${id} stays valid. Its token admits anyone who has it, also an ejected host with a new key. To end this: weave invite rm ${id}`
       : `weave: invitation ${id} is cancelled too. New hosts need a new token`;
   });
   return [...nodes, ...invitations];
@@ -253,6 +259,7 @@ function tokenNotes(before: MembersView, after: MembersView): readonly string[] 
 
 export const reviewAdvice = `All admissions, ejections and policies stay. If an attacker had an admin's rights, check them:
   weave host ls      correct with weave host rm and weave host readmit
+  weave invite ls    correct with weave invite rm
   weave policy ls    correct with weave apply and weave policy rm`;
 
 export function warnOfLosses({ warnings }: { readonly warnings: readonly string[] }): void {
@@ -280,41 +287,62 @@ export async function readPhrase({ phraseFile: file }: PhraseOptions): Promise<s
   throw apiError("RECOVERY_PHRASE_WRONG", "no recovery phrase was entered: type its 12 words, or use --phrase-file");
 }
 
+type Terms = Pick<MemberView, "networks" | "ephemeralSeconds" | "cluster">;
+
+/** Returns the columns for the terms that at least one of `entries` has. */
+function termsColumns(entries: readonly Terms[]) {
+  const showsCluster = entries.some((entry) => entry.cluster);
+  const showsNetworks = entries.some((entry) => entry.networks);
+  const showsEphemeral = entries.some((entry) => entry.ephemeralSeconds);
+  return {
+    headings: [
+      ...(showsCluster ? ["CLUSTER"] : []),
+      ...(showsNetworks ? ["NETWORKS"] : []),
+      ...(showsEphemeral ? ["EPHEMERAL"] : []),
+    ],
+    cells: ({ networks, ephemeralSeconds, cluster }: Terms) => [
+      ...(showsCluster ? [cluster ?? ""] : []),
+      ...(showsNetworks ? [networksCell(networks)] : []),
+      ...(showsEphemeral ? [ephemeralSeconds === null ? "no" : duration(1_000 * ephemeralSeconds)] : []),
+    ],
+  };
+}
+
+function networksCell(networks: MemberView["networks"]): string {
+  return networks === null ? "all" : networks.map(({ name }) => name).join(",") || "none";
+}
+
+export function invitationsText({ invitations }: Pick<MembersView, "invitations">): string {
+  if (invitations.length === 0) return "no invitations are open. To create one, run weave invite";
+  const columns = termsColumns(invitations);
+  const rows = invitations.map(({ id, by, uses, used, expires, ...terms }) => [
+    id,
+    by,
+    `${used} of ${uses}`,
+    expires === neverExpires ? "never" : `in ${duration(1_000 * expires - Date.now())}`,
+    ...columns.cells(terms),
+  ]);
+  const listing = table([["ID", "BY", "HOSTS", "EXPIRES", ...columns.headings], ...rows]);
+  return [listing, ...invitations.flatMap(excessText)].join("\n\n");
+}
+
 export function membersText({
   admission,
   fingerprint,
   members,
-  invitations,
   admin,
   adminHeardMs,
-}: MembersView): string {
-  const all = [...members, ...invitations];
-  const showsNetworks = all.some((entry) => entry.networks);
-  const showsEphemeral = all.some((entry) => entry.ephemeralSeconds);
-  const showsCluster = all.some((entry) => entry.cluster) || members.some((member) => nodeRoleCell(member) !== null);
-  const termsHeadings = [
-    ...(showsCluster ? ["CLUSTER"] : []),
-    ...(showsNetworks ? ["NETWORKS"] : []),
-    ...(showsEphemeral ? ["EPHEMERAL"] : []),
-  ];
+}: Omit<MembersView, "invitations">): string {
+  const termsOf = (member: MemberView): Terms => ({ ...member, cluster: member.cluster ?? nodeRoleCell(member) });
+  const columns = termsColumns(members.map(termsOf));
   // The column NETWORKS shows what admins grant a host. The column LIMIT shows the most that the host's own root
   // allows.
   const showsLimit = members.some((member) => member.networks ?? member.limit);
-  const networksCell = (networks: MemberView["networks"]) =>
-    networks === null ? "all" : networks.map(({ name }) => name).join(",") || "none";
-  const termsCells = ({
-    networks,
-    ephemeralSeconds,
-    cluster,
-  }: Pick<MemberView, "networks" | "ephemeralSeconds" | "cluster">) => [
-    ...(showsCluster ? [cluster ?? ""] : []),
-    ...(showsNetworks ? [networksCell(networks)] : []),
-    ...(showsEphemeral ? [ephemeralSeconds === null ? "no" : duration(1_000 * ephemeralSeconds)] : []),
-  ];
   const levels = new Set(members.flatMap(({ state, featureLevel }) => (state === "ejected" ? [] : featureLevel)));
   const showsLevel = levels.size > 1;
-  const rows = members.map(
-    ({ name, id, state, by, at, reachable, limit, nodeRole, featureLevel, ...terms }: MemberView) => [
+  const rows = members.map((member) => {
+    const { name, id, state, by, at, limit, featureLevel } = member;
+    return [
       name,
       id,
       state,
@@ -322,10 +350,10 @@ export function membersText({
       ago(at),
       ...(showsLevel ? [state === "ejected" ? "" : String(featureLevel)] : []),
       ...(showsLimit ? [limit === null ? "no limit" : networksCell(limit)] : []),
-      ...termsCells({ ...terms, cluster: terms.cluster ?? nodeRoleCell({ state, nodeRole }) }),
-      reachabilityCell({ state, reachable }),
-    ],
-  );
+      ...columns.cells(termsOf(member)),
+      reachabilityCell(member),
+    ];
+  });
   const parts = [
     table([
       [
@@ -336,7 +364,7 @@ export function membersText({
         "SINCE",
         ...(showsLevel ? ["LEVEL"] : []),
         ...(showsLimit ? ["LIMIT"] : []),
-        ...termsHeadings,
+        ...columns.headings,
         "",
       ],
       ...rows,
@@ -344,17 +372,6 @@ export function membersText({
   ];
   const waiting = members.flatMap((member) => (member.state === "ejected" ? [] : (waitingText(member) ?? [])));
   if (waiting.length > 0) parts.push(waiting.join("\n"));
-  if (invitations.length > 0) {
-    const open = invitations.map(({ id, by, uses, used, expires, ...terms }) => [
-      id,
-      by,
-      `${used} of ${uses}`,
-      expires === neverExpires ? "never" : `in ${duration(1_000 * expires - Date.now())}`,
-      ...termsCells(terms),
-    ]);
-    parts.push(table([["INVITATION", "BY", "HOSTS", "EXPIRES", ...termsHeadings], ...open]));
-    pushAll(parts, invitations.flatMap(excessText));
-  }
   if (admission !== "invitation")
     return `${parts.join("\n\n")}\n\nevery host that ${admission === "open" ? "reaches this mesh" : "has the password"} can join, and becomes an admin when a command needs it`;
   parts.push(

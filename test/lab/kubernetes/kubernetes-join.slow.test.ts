@@ -43,7 +43,7 @@ test("the cluster joins with a token, also after one of another mesh, and gets n
 });
 
 test("a cancelled token is replaced as the log says, and the new one ejects a deleted Node and no other host", async () => {
-  await sh("h1", `weave invite --cancel=${(await view()).invitations.find((one) => one.cluster)?.id}`);
+  await sh("h1", `weave invite rm ${(await view()).invitations.find((one) => one.cluster)?.id}`);
   await cluster.ask("DELETE", "/api/v1/nodes/h3");
   await soon(controller.stderr).toContain("run `weave invite --cluster shop` on an admin host");
   expect(await members()).toContain("h3 member");

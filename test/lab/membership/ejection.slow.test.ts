@@ -35,7 +35,7 @@ const notEnforcedOn = (host: string) => ({ status: 1, stdout: expect.stringConta
 
 test("hosts behind different NATs join with a token each", async () => {
   for (const { id } of (await lab.client("h1").call("GET /v1/members")).invitations)
-    await weave("h1", "invite", `--cancel=${id}`);
+    await weave("h1", "invite", "rm", id);
   for (const host of ["h2", "h3", "h4"]) {
     const container = `/run/netns/${lab.containers().find(({ name }) => name === `${host}c1`)?.netns}`;
     const formerId = (await statusOf(host)).router.id;

@@ -50,7 +50,11 @@ describe("with invitations", () => {
 
   test("the admin is reset only by force; after a refused token the right one works at once, also of another mesh", async () => {
     const { token, id } = await lab.json<{ token: string; id: string }>("h1", "invite");
-    await weave("h1", "invite", "--cancel", id);
+    expect(await weave("h1", "invite", "ls")).toMatch(new RegExp(`^${id} +h1 +0 of 1 `, "m"));
+    expect(await weave("h1", "host", "ls")).not.toContain(id);
+    // An unknown id fails the command, but the other invitations are still cancelled.
+    expect(await tries("h1", "invite", "rm", "0123456789ab", id)).toMatchObject(failure(4, "0123456789ab"));
+    expect(await weave("h1", "invite", "ls")).not.toContain(id);
     expect(await lab.json("h2", "join", token)).toMatchObject({ changed: false });
     await weave("h2", "reset");
     expect(await tries("h2", "join", "--name=office", token)).toMatchObject(failure(5, "cancelled"));

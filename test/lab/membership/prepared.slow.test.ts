@@ -72,7 +72,7 @@ test("the report of a prepared admin does not have its private key", async () =>
 
 test("the first admin is created again: it waits for a host that is off, and keeps its cancellation", async () => {
   const { router, ipam } = await statusOf("h1");
-  await weave("h1", "invite", "--cancel", (await invitationsOn("h1"))[0]?.id as string);
+  await weave("h1", "invite", "rm", (await invitationsOn("h1"))[0]?.id as string);
   await lab.settled("h1", "h2");
   expect(await invitationsOn("h2")).toEqual([]);
   await Promise.all([weave("h1", "stop"), weave("h3", "stop")]);
