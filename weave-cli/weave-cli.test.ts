@@ -55,6 +55,14 @@ test("a launch neither ignores a token, nor deletes an identity without a means 
   expect(check({ identity: "new" }, "password-file = /etc/weave/password")).not.toThrow();
 });
 
+test("a token's file may have a relative path, and a damaged token is not taken for one", () => {
+  const joinOf = (join: string) => flagsOf({ join }).get("join");
+  // The tests run in the repository's root, which has a Makefile.
+  for (const file of ["a.admin", "mesh/workers", "Makefile"]) expect(joinOf(file)).toBe(`${process.cwd()}/${file}`);
+  for (const kept of ["/etc/weave/token", "weave-CiAbc", "weave-CiAbc.", "eave-CiAbc", ""])
+    expect(joinOf(kept)).toBe(kept);
+});
+
 test("the units pass systemd's own check, and are as closed as it can be", ({ skip }) => {
   if (spawnSync("systemd-analyze", ["--version"]).status !== 0) skip();
   const folder = mkdtempSync(`${tmpdir()}/weave-units-`);

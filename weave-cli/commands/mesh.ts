@@ -31,7 +31,7 @@ export function addCommands(program: Command): void {
     usage: "join <token> [peers...]",
     summary: "Join a mesh with a token from weave invite",
     details:
-      "This starts the router as weave launch does, and waits until an admin has admitted this host. TOKEN may be the absolute path of a file that holds the token, or of a file from weave prepare. PEERS are further addresses of members. HTTPS_PROXY and NO_PROXY are stored for the router. On a member of the token's mesh, nothing changes.",
+      "This starts the router as weave launch does, and waits until an admin has admitted this host. TOKEN may be the path of a file that holds the token, or of a file from weave prepare. PEERS are further addresses of members. HTTPS_PROXY and NO_PROXY are stored for the router. On a member of the token's mesh, nothing changes.",
     examples: [
       ["join TOKEN", ""],
       ["join --name office /etc/weave/token", "other users of this host cannot see the token"],

@@ -196,7 +196,7 @@ function assertNoAdminKeyIn(words: readonly unknown[]): void {
   if (words.some((word) => typeof word === "string" && word.startsWith(preparedAdminPrefix) && word.length > 255))
     throw invalidSetting(
       "join",
-      "other users of this host can read an admin's key on a command line. Name the absolute path of its file instead",
+      "other users of this host can read an admin's key on a command line. Name its file instead",
     );
 }
 
@@ -213,11 +213,20 @@ export function flagsOf(options: Readonly<Record<string, unknown>>): Map<string,
   const flags = new Map<string, string>();
   for (const { name } of launchOptions) {
     const given = options[propertyOf(name.replace(/^no-/, ""))];
-    if (typeof given === "string") flags.set(name, name === "password-file" ? resolve(given) : given);
+    if (typeof given === "string") flags.set(name, namesFile(name, given) ? resolve(given) : given);
     // Commander turns `--no-dns` into the property `dns` with the value false. Other switches have the value true.
     else if (given === !name.startsWith("no-")) flags.set(name, "true");
   }
   return flags;
+}
+
+/**
+ * Whether the value of an option is a file's path, which must become absolute because the router runs in another
+ * directory. A damaged token is not taken for a path, so that no error message repeats it.
+ */
+function namesFile(option: string, value: string): boolean {
+  if (option !== "join") return option === "password-file";
+  return !isToken(value) && (existsSync(value) || /[./]/.test(value));
 }
 
 /** Commander's name of an option's property: `log-file` is `logFile`. */

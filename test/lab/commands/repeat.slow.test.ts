@@ -177,6 +177,8 @@ describe("two hosts", () => {
       [false, ""],
     ]);
     expect(await changed("h2", "join /etc/weave/token")).toBe(false);
+    writeFileSync(join(folder, "relative.token"), token, { mode: 0o600 });
+    expect(await changed("h2", "join relative.token")).toBe(false);
     const { fingerprint } = await lab.json<{ fingerprint: string }>("h1", "admin", "rotate");
     const trust = `admin trust ${fingerprint}`;
     expect([await changed("h2", trust), await changed("h2", trust)]).toEqual([true, false]);
