@@ -1,6 +1,6 @@
 /** The command's arguments; the units by systemd's own check. */
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
@@ -101,4 +101,18 @@ test.for([
     env: { WEAVE_RUN_DIR: "/nowhere" },
   });
   expect({ status, stderr }).toEqual({ status: 2, stderr: expect.stringContaining(remedy) });
+});
+
+test("weave prepare does not take the first admin for its directory", () => {
+  const cwd = mkdtempSync(`${tmpdir()}/weave-prepare-`);
+  const weave = fileURLToPath(new URL("../weave", import.meta.url));
+  const prepare = (first: string) => spawnSync(weave, ["prepare", first, "b.example.com"], { cwd, encoding: "utf8" });
+  for (const admin of ["a.example.com", "east=203.0.113.1", "a:7000"])
+    expect(prepare(admin)).toMatchObject({
+      status: 2,
+      stderr: expect.stringContaining(`weave prepare DIRECTORY ${admin} b.example.com`),
+    });
+  expect(readdirSync(cwd)).toEqual([]);
+  expect(prepare("./a.example.com").status).toBe(0);
+  rmSync(cwd, { recursive: true });
 });

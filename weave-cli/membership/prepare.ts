@@ -26,6 +26,7 @@ export interface PrepareOptions extends OutputOptions {
  * @throws API_REQUEST_INVALID
  */
 export async function prepare(directory: string, admins: readonly string[], options: PrepareOptions): Promise<void> {
+  assertNotAnAddress(directory, admins);
   const request: PrepareRequest = {
     directory: resolve(directory),
     admins: admins.map(adminOf),
@@ -63,6 +64,20 @@ export async function prepare(directory: string, admins: readonly string[], opti
 Copy each machine's file to /etc/weave/token with mode 0600, and run there: weave join /etc/weave/token
 Start the machines within a day. After that, a new mesh begins only when you run weave bootstrap on an admin.`;
   });
+}
+
+/**
+ * Catches a forgotten DIRECTORY argument, which would turn the first admin into the name of the directory.
+ * @throws API_REQUEST_INVALID
+ */
+function assertNotAnAddress(directory: string, admins: readonly string[]): void {
+  const address = directory.slice(directory.indexOf("=") + 1);
+  const isPath = directory.startsWith(".") || directory.replace("tls://", "").includes("/");
+  if (isPath || !/[.:=]/.test(directory) || parseTarget(address, defaultPort) === undefined) return;
+  throw invalidField(
+    "directory",
+    `${directory} looks like an admin's address, but the first argument is the directory to create. Run weave prepare DIRECTORY ${[directory, ...admins].join(" ")}, or write ./${directory} if you meant a directory`,
+  );
 }
 
 /**
