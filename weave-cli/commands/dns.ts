@@ -40,7 +40,7 @@ export function addCommands(program: Command): void {
     usage: "rm <name...>",
     summary: "Remove DNS names that this host added",
     details:
-      "Removes names that were added on this host with weave dns add or weave attach --name. To remove a name that a container got automatically or from a label, use --container.",
+      "Removes names that were added on this host with weave dns add or weave attach --name NAME. To remove a name that a container got automatically or from a label, use --container.",
     examples: [
       ["dns rm www", ""],
       ["dns rm www --container web", "other containers keep the name"],
