@@ -3,7 +3,7 @@
  * and comments after `#`. `router/config/` checks the values.
  */
 import { WeaveError } from "../base/error.ts";
-import { launchOptions } from "./launch-options.ts";
+import { isSwitch, launchOptions } from "./launch-options.ts";
 
 /** The value of a setting. `source` says where the value came from, for error messages. */
 export interface Setting {
@@ -27,6 +27,9 @@ export function parseConfigFile(text: string, path: string): ConfigFile {
     const source = `${path} line ${index + 1}`;
     if (name === undefined)
       throw invalidSetting(source, `${JSON.stringify(content)} is not of the form name = value`, path);
+    const positive = name.replace(/^no-/, "");
+    if (positive !== name && isSwitch(positive))
+      throw invalidSetting(source, `${name} is only a flag. Write ${positive} = false or ${positive} = true`, path);
     if (name === "peers") targets = value.split(/[\s,]+/).filter((word) => word !== "");
     else if (name !== "password" && !launchOptions.some((option) => option.name === name)) unknown.set(name, source);
     else {

@@ -176,7 +176,7 @@ export const apiErrors = {
   LAN_PORT_UNKNOWN: "unknown",
   /** The interface cannot be a LAN port. Facts: port. */
   LAN_PORT_REFUSED: "refused",
-  /** This host does not count flows, because of --flows=off or its kernel. */
+  /** This host does not count flows, because of --no-flows or its kernel. */
   FLOWS_NOT_COUNTED: "unavailable",
   /** Address management did not answer in time. Facts: request. */
   IPAM_TIMEOUT: "timeout",

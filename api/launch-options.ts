@@ -13,19 +13,19 @@ import {
 } from "./defaults.ts";
 
 /**
- * A row without `value` is a switch. Any other row has a `default`, or describes in `unset` what happens without a
- * value.
+ * A row without `value` is a switch, which is off unless its `default` is true. Its `help` describes the form that
+ * departs from the default. Any other row has a `default`, or describes in `unset` what happens without a value.
  */
 interface Row {
   readonly value?: string;
-  readonly default?: string | number;
+  readonly default?: string | number | true;
   readonly unset?: string;
   readonly isHidden?: boolean;
   readonly help: string;
 }
 
 export interface LaunchOption {
-  /** `port`, for `--port 6783` and `port = 6783`. */
+  /** `port`, for `--port 6783` and `port = 6783`; `dns`, for `--dns`, `--no-dns` and `dns = false`. */
   readonly name: string;
   /** The placeholder for the value in the help text. Undefined for a switch, which takes no value. */
   readonly value: string | undefined;
@@ -106,7 +106,10 @@ const table = {
     unset: "from NO_PROXY",
     help: "domains, addresses and networks, separated by commas, that are never dialled through the proxy",
   },
-  "no-discovery": { help: "connect only to the given PEERS, not to hosts that they know or that are on the LAN" },
+  "peer-discovery": {
+    default: true,
+    help: "connect only to the given PEERS, not to hosts that they know or that are on the LAN",
+  },
   // 100 connections are enough to keep a mesh connected, and cost a few hundred kilobytes and a few datagrams a second.
   "conn-limit": {
     value: "N",
@@ -132,7 +135,10 @@ const table = {
     unset: "none",
     help: "interfaces and networks, separated by commas, whose machines may connect to containers through this host; those behind an interface also use this host's routes",
   },
-  "no-dns": { help: "do not run the DNS server; other hosts still resolve the names of this host's containers" },
+  dns: {
+    default: true,
+    help: "do not run the DNS server; other hosts still resolve the names of this host's containers",
+  },
   "dns-domain": { value: "DOMAIN", default: "weave.internal", help: "DNS domain of containers; the same on all hosts" },
   "dns-listen-address": {
     value: "ADDRESS",
@@ -145,9 +151,8 @@ const table = {
     help: "drop floods from unknown senders to weave's ports: nftables, xdp (also in the network driver; starting and stopping the router may reset the link) or off",
   },
   flows: {
-    value: "HOW",
-    default: "on",
-    help: "count the connections of containers, and keep a week of them on disk, for weave flows, weave policy and the map: on, or off, which deletes the record",
+    default: true,
+    help: "do not count the connections of containers for weave flows, weave policy and the map, and delete the week of them that is kept on disk",
   },
   "service-range": {
     value: "CIDR",
@@ -155,15 +160,14 @@ const table = {
     help: "range for the addresses of services (label weave.service); it is used only inside this host's containers, and must not overlap a network that they need",
   },
   "deferred-starts": {
-    value: "HOW",
-    default: "on",
-    help: "keep containers' addresses across reboots with Docker before 29, by starting the containers one at a time after Docker has started: on or off",
+    default: true,
+    help: "let Docker start the containers itself at boot, instead of starting them one at a time afterwards; with Docker before 29, their addresses may then change",
   },
   // By default the metrics are served on loopback only, because they name every host of the mesh.
-  "metrics-addr": {
-    value: "ADDR",
+  "metrics-address": {
+    value: "ADDRESS",
     default: `127.0.0.1:${defaultMetricsPort}`,
-    help: "host:port of the Prometheus metrics; empty: no metrics",
+    help: "IP address and port of the Prometheus metrics, or off",
   },
   "metrics-scope": {
     value: "SCOPE",
@@ -206,6 +210,16 @@ export const launchOptions: readonly LaunchOption[] = Object.entries<Row>(table)
 export function defaultOf(name: DefaultedName): string {
   const row: Row = table[name];
   return String(row.default ?? false);
+}
+
+/** Returns the flag for a setting of weave.conf, as one word: `--port=6783`, `--ipv6` or `--no-dns`. */
+export function flagFor(name: string, value: string): string {
+  if (!isSwitch(name)) return `--${name}=${value}`;
+  return value === "true" ? `--${name}` : `--no-${name}`;
+}
+
+export function isSwitch(name: string): boolean {
+  return launchOptions.some((option) => option.name === name && option.value === undefined);
 }
 
 /** Flags that apply to one launch, and are never stored. */

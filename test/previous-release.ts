@@ -10,6 +10,7 @@ export const hasHistory = git("rev-parse", "--is-shallow-repository") === "false
  * formats: the last commit that changed this file. So until the first tag, a commit that breaks a format also edits this file.
  * The baseline has the formats of 0.3.0, the first release, which has feature level 1.
  * Its topology records have no short id.
+ * Its switches have positive names, such as `dns`.
  * It stores the keys that an admin has confirmed as `trusted/KEY/NAME`.
  */
 export function previousRelease(): string {

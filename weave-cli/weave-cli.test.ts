@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { installation } from "../host/program.ts";
 import { closing } from "./lab-command/lab-demo.ts";
-import { assertOneWayIn, flagsOf } from "./launch/launch.ts";
+import { assertNoSwitchValueIn, assertOneWayIn, flagsOf } from "./launch/launch.ts";
 import { targetsOf } from "./membership/connect.ts";
 import { unitTexts } from "./service/systemd.ts";
 
@@ -49,7 +49,9 @@ test("the hints after weave lab name a command that the shell finds", () => {
 test("a launch neither ignores a token, nor deletes an identity without a means to rejoin the mesh", () => {
   const check = (options: Record<string, unknown>, stored: string) => () => assertOneWayIn(flagsOf(options), stored);
   expect(check({ join: "TOKEN", open: true }, "")).toThrow("--open");
+  expect(check({ join: "TOKEN", open: false }, "")).not.toThrow();
   expect(check({ identity: "new" }, "")).toThrow("needs a token");
+  expect(check({ identity: "new" }, "open = false")).toThrow("needs a token");
   expect(check({ identity: "new" }, "join = /deleted/token")).toThrow("needs a token");
   expect(check({ identity: "new", join: "TOKEN" }, "")).not.toThrow();
   expect(check({ identity: "new" }, "password-file = /etc/weave/password")).not.toThrow();
@@ -61,6 +63,11 @@ test("a token's file may have a relative path, and a damaged token is not taken 
   for (const file of ["a.admin", "mesh/workers", "Makefile"]) expect(joinOf(file)).toBe(`${process.cwd()}/${file}`);
   for (const kept of ["/etc/weave/token", "weave-CiAbc", "weave-CiAbc.", "eave-CiAbc", ""])
     expect(joinOf(kept)).toBe(kept);
+});
+
+test("a value after a switch is not taken for a peer", () => {
+  expect(() => assertNoSwitchValueIn(["off"], flagsOf({ flows: true }))).toThrow("--no-flows");
+  expect(() => assertNoSwitchValueIn(["office"], flagsOf({ flows: true }))).not.toThrow();
 });
 
 test("the units pass systemd's own check, and are as closed as it can be", ({ skip }) => {

@@ -17,7 +17,7 @@ if [ "${1:-}" != --check ]; then
   chart() { ../../build/kubernetes-clients/helm template weave weave --namespace weave "$@"; }
   { cat ../kubernetes/namespace.yaml; chart; } >$weave
   {
-    echo '# For the Prometheus operator. Needs `metrics-addr = 0.0.0.0:6782` in the ConfigMap weave-config.'
+    echo '# For the Prometheus operator. Needs `metrics-address = 0.0.0.0:6782` in the ConfigMap weave-config.'
     chart --set podMonitor.enabled=true --show-only templates/pod-monitor.yaml
   } >$monitoring
   echo "$note$(sum_of_all)" >>$weave

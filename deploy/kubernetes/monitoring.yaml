@@ -1,4 +1,4 @@
-# For the Prometheus operator. Needs `metrics-addr = 0.0.0.0:6782` in the ConfigMap weave-config.
+# For the Prometheus operator. Needs `metrics-address = 0.0.0.0:6782` in the ConfigMap weave-config.
 ---
 # Source: weave/templates/pod-monitor.yaml
 apiVersion: monitoring.coreos.com/v1

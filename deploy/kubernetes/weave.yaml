@@ -481,4 +481,4 @@ metadata:
 spec:
   policyName: weave-own-node
   validationActions: [Deny]
-# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum dc45bbcdd3d38ab918cd974a37b1c0d3907430c528d02fbde14279c890efbe3e
+# Generated from deploy/helm/weave by deploy/helm/generate.sh; checksum fe4415256ddb0bdbc237bd84d090a28b3b39ef3ee7a3c1ae243c94865a44d661

@@ -90,7 +90,7 @@ export async function interfaceToChange(
     );
   if (request.mtu !== undefined || (request.interface ?? name) !== name || request.names?.length === 0)
     throw refusal(
-      `${isOnIt}, and its runtime decides about the interface and its names. Omit --interface and --without-dns`,
+      `${isOnIt}, and its runtime decides about the interface and its names. Omit --interface and --no-dns`,
     );
   if (isOfRuntime(attachment)) return { row: attachment, container };
   // A container that CNI attached takes its labels from the CNI configuration, so ignore those of its runtime.

@@ -26,16 +26,25 @@ function codeOf(words: readonly string[], file = ""): string {
 }
 
 describe("configuration", () => {
-  test("all defaults are valid; a value may be the next word, and a switch may have one", () => {
+  test("all defaults are valid, and a value may be the next word", () => {
     const config = read([]);
     expect(config).toMatchObject({ name: "h1", discovery: true, rangeExplicit: false, password: undefined });
-    expect(read(["--port", "6783", "--open=false", "--log-file", "-"])).toEqual({ ...config, logFile: undefined });
+    expect(read(["--port", "6783", "--no-open", "--log-file", "-"])).toEqual({ ...config, logFile: undefined });
   });
 
   test("flags win over the file, and the file over the defaults", () => {
-    const file = "port = 7000 # ours\nmtu=1200\npeers = h2, h3\nno-discovery = true\n";
+    const file = "port = 7000 # ours\nmtu=1200\npeers = h2, h3\npeer-discovery = false\n";
     expect(read([], file)).toMatchObject({ port: 7_000, mtu: 1_200, targets: ["h2", "h3"], discovery: false });
     expect(read(["--port=7001", "h4"], file)).toMatchObject({ port: 7_001, mtu: 1_200, targets: ["h4"] });
+  });
+
+  test("a switch has two flags, but only one name and one pair of values in the file", () => {
+    const file = "flows = false\nipv6 = false\nport-mapping = true\n";
+    expect(read([], file)).toMatchObject({ countFlows: false, defersStarts: true, mapsPort: true });
+    const flags = ["--flows", "--no-deferred-starts", "--no-port-mapping"];
+    expect(read(flags, file)).toMatchObject({ countFlows: true, defersStarts: false, mapsPort: false });
+    expect(() => read([], "no-dns = true")).toThrow("Write dns = false");
+    expect(() => read([], "flows = off")).toThrow("Use true or false");
   });
 
   test("only a node accepts the token of a cluster", () => {
@@ -47,7 +56,7 @@ describe("configuration", () => {
 
   test("metrics are served on this host, or nowhere", () => {
     expect(read([]).metricsAt).toEqual({ host: "127.0.0.1", port: 6782 });
-    expect(read(["--metrics-addr="]).metricsAt).toBeUndefined();
+    expect(read(["--metrics-address=off"]).metricsAt).toBeUndefined();
   });
 
   test("what is passed on of others' traffic is all, nothing, or a rate", () => {
@@ -81,6 +90,9 @@ describe("configuration", () => {
     [["--ipalloc-default-subnet=10.32.1.0/31"]],
     [["--name=a b"]],
     [["--flows=maybe"]],
+    [["--open=false"]],
+    [["--no-mtu"]],
+    [["--metrics-address="]],
     [["--relay=0"]],
     [["--relay=10"]],
     [["--relay=63kbit"]],

@@ -10,7 +10,7 @@ import { parseArgs } from "node:util";
 import { clusterDomainPattern } from "../../api/announced-routes.ts";
 import { type ConfigFile, invalidSetting, optionNamed, parseConfigFile, type Setting } from "../../api/config-file.ts";
 import { defaultPort } from "../../api/defaults.ts";
-import { configFile, launchOptions } from "../../api/launch-options.ts";
+import { configFile, isSwitch, launchOptions } from "../../api/launch-options.ts";
 import { type Cidr, cidrContains, cidrsOverlap, formatCidr, parseCidr } from "../../base/address.ts";
 import { parseTarget } from "../../base/dial-target.ts";
 import { WeaveError } from "../../base/error.ts";
@@ -91,14 +91,19 @@ function withRemovalAdvice(error: unknown, { settings }: ConfigFile): unknown {
 function parseArguments(args: readonly string[]): ConfigFile {
   const withValue = launchOptions.filter(({ value }) => value !== undefined);
   const options = Object.fromEntries(withValue.map(({ name }) => [name, { type: "string" } as const]));
-  // Not strict, because a switch may have a value (`--open=false`), and because our errors say what to do.
+  // Not strict, because our errors say what to do.
   const { tokens, positionals } = parseArgs({ args, options, strict: false, tokens: true });
   const settings = new Map<string, Setting>();
   for (const { name, rawName: source, value } of tokens.filter((token) => token.kind === "option")) {
+    const positive = name.replace(/^no-/, "");
+    if (isSwitch(positive)) {
+      if (value !== undefined) throw invalidSetting(source, `it takes no value. Use --${positive} or --no-${positive}`);
+      settings.set(positive, { value: String(name === positive), source });
+      continue;
+    }
     const placeholder = optionNamed(name, source).value;
-    if (value === undefined && placeholder !== undefined)
-      throw invalidSetting(source, `it needs a value: ${source} ${placeholder}`);
-    settings.set(name, { value: value ?? "true", source });
+    if (value === undefined) throw invalidSetting(source, `it needs a value: ${source} ${placeholder}`);
+    settings.set(name, { value, source });
   }
   return { settings, targets: positionals };
 }
@@ -166,10 +171,10 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     fastPath: checkFastPath(settings.get("fast-path")),
     /** The rate limit for relayed unicast, in kilobits per second. 0 turns relaying off; undefined means no limit. */
     relayKbits: checkRelay(settings.get("relay")),
-    discovery: !flag(settings.get("no-discovery")),
+    discovery: flag(settings.get("peer-discovery")),
     connectionLimit: connectionLimitOf(settings.get("conn-limit")),
     /** The address at which metrics are served. Undefined if they are not served. */
-    metricsAt: checkMetrics(settings.get("metrics-addr")),
+    metricsAt: checkMetrics(settings.get("metrics-address")),
     metricsScope: choice(settings.get("metrics-scope"), ["host", "mesh"]),
     stateDirectory: checkPath(settings.get("state-dir")),
     logLevel: choice(settings.get("log-level"), ["debug", "info", "warn", "error"]),
@@ -202,9 +207,9 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     serviceRange: checkServiceRange(settings.get("service-range")),
     floodFilter: choice(settings.get("flood-filter"), ["nftables", "xdp", "off"]),
     /** Whether the host counts which addresses exchange traffic. */
-    countFlows: choice(settings.get("flows"), ["on", "off"]) === "on",
+    countFlows: flag(settings.get("flows")),
     /** Whether the router defers the starts that dockerd makes at its own start, to keep the containers' addresses. */
-    defersStarts: choice(settings.get("deferred-starts"), ["on", "off"]) === "on",
+    defersStarts: flag(settings.get("deferred-starts")),
     proxy,
     /** Problems that do not prevent the launch. */
     warnings: [...warnings, ...proxyWarnings] as readonly string[],
@@ -245,7 +250,7 @@ function checkDns(settings: Settings): NamesOptions {
   return {
     domain: name,
     ttl: dnsTtlSeconds,
-    listenAt: flag(settings.get("no-dns")) ? [] : [...new Set([linkLocalAddress, ...listenAt])],
+    listenAt: flag(settings.get("dns")) ? [...new Set([linkLocalAddress, ...listenAt])] : [],
   };
 }
 

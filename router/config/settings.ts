@@ -139,14 +139,14 @@ export function choice<const Choice extends string>(setting: Setting, choices: r
   );
 }
 
-/** Parses `--metrics-addr`. Returns undefined if it is empty, which turns metrics off. @throws CONFIG_INVALID */
+/** Parses `--metrics-address`. Returns undefined for `off`. @throws CONFIG_INVALID */
 export function checkMetrics(setting: Setting): Endpoint | undefined {
-  if (setting.value === "") return undefined;
+  if (setting.value === "off") return undefined;
   const endpoint = parseHostPort(setting.value, defaultMetricsPort);
   // Accept only IP addresses, because the DNS response for a name could be forged.
   if (endpoint !== undefined && isIp(endpoint.host)) return endpoint;
   throw invalidSetting(
     setting.source,
-    `${JSON.stringify(setting.value)} is not a valid address with port, such as 127.0.0.1:6782`,
+    `${JSON.stringify(setting.value)} is not a valid address with port, such as 127.0.0.1:6782. To serve no metrics, use off`,
   );
 }

@@ -215,6 +215,6 @@ test("over HTTP: metrics, readiness as a status, nothing else; a port that is ta
   expect(await asks(`[::1]:${at.port}`)).toBe(200);
   expect(await asks(`rebound.example:${at.port}`)).toBe(421);
   const second = await serveMetrics(at, sources);
-  expect(second.warning).toMatch(/EADDRINUSE.*--metrics-addr/);
+  expect(second.warning).toMatch(/EADDRINUSE.*--metrics-address/);
   server.close();
 });

@@ -52,7 +52,7 @@ export class PortGuard {
 
   /**
    * Installs the rules. Call it after the router has bound its control ports. A custom metrics port is guarded only
-   * once the router has served there: it may belong to another service, which a mistake in `--metrics-addr` must not
+   * once the router has served there: it may belong to another service, which a mistake in `--metrics-address` must not
    * cut off.
    * @throws HOST_NFTABLES_REFUSED
    */

@@ -62,7 +62,7 @@ async function launch(ground: Ground, index: number, program: string, words: rea
   const folder = folderOf(ground, index);
   mkdirSync(folder, { recursive: true });
   const own = [`--state-dir=${folder}/state`, `--log-file=${folder}/router.log`, `--name=h${index + 1}`];
-  const quiet = ["--metrics-addr="];
+  const quiet = ["--metrics-address=off"];
   await ground.start(
     host,
     program,

@@ -33,7 +33,7 @@ export function addCommands(program: Command): void {
     .option("--namespace <NAME>", "namespace for network policies (default: the Compose project, or default)")
     .option("--name <NAME>", "DNS name, such as db or db.weave.internal (default: the container's name)")
     .option("--service <NAME>", "make the container a replica of this service; repeatable", repeated)
-    .option("--without-dns", "do not add a DNS name")
+    .option("--no-dns", "do not add a DNS name")
     .action(lazily(async () => (await import("../containers/attach.ts")).attach));
 
   command(program, {

@@ -1,16 +1,11 @@
 /** The flags of `weave launch` and `weave join`. */
 import { type Command, Help, Option } from "commander";
-import { launchOptions, type OptionName } from "../../api/launch-options.ts";
+import { type LaunchOption, launchOptions, type OptionName } from "../../api/launch-options.ts";
 
 /** Adds all launch flags. `--help` shows only those in `common`; `--help-all`, the manual and completion show all. */
 export function addLaunchFlags(made: Command, common: readonly (OptionName | "foreground")[]): Command {
-  for (const { name, value, fallback, help, isHidden } of launchOptions)
-    made.addOption(
-      new Option(
-        value === undefined ? `--${name}` : `--${name} <${value}>`,
-        value === undefined ? help : `${help} (default: ${fallback})`,
-      ).hideHelp(isHidden),
-    );
+  for (const option of launchOptions)
+    for (const flag of flagsFor(option)) made.addOption(flag.hideHelp(option.isHidden));
   const full = made.configureHelp();
   const shown: readonly string[] = [...common, "json", "help", "help-all"];
   return made
@@ -21,4 +16,11 @@ export function addLaunchFlags(made: Command, common: readonly (OptionName | "fo
       visibleOptions: (command) => new Help().visibleOptions(command).filter((option) => shown.includes(option.name())),
     })
     .on("option:help-all", () => made.configureHelp(full).help());
+}
+
+/** A switch has both forms, because the flag that restores the default is needed to override a stored setting. */
+function flagsFor({ name, value, fallback, help }: LaunchOption): readonly Option[] {
+  if (value !== undefined) return [new Option(`--${name} <${value}>`, `${help} (default: ${fallback})`)];
+  const [changing, restoring] = fallback === "true" ? [`--no-${name}`, `--${name}`] : [`--${name}`, `--no-${name}`];
+  return [new Option(changing, help), new Option(restoring, `undo a stored ${changing}`)];
 }

@@ -154,7 +154,7 @@ export function addCommands(program: Command): void {
       "A setting is OPTION=VALUE; weave launch --help-all describes the options. This restarts the router, and stores the settings in /etc/weave/weave.conf if the router accepts them. Containers' traffic continues, unless you change the port, the fast path or the encryption.",
     examples: [
       ["set", "list the options"],
-      ["set relay=100mbit no-discovery=true", ""],
+      ["set relay=100mbit peer-discovery=false", ""],
       ["set --default relay", ""],
     ],
   })

@@ -20,7 +20,7 @@ export interface AttachOptions {
   readonly namespace?: string;
   readonly name?: string;
   readonly service?: readonly string[];
-  readonly withoutDns?: boolean;
+  readonly dns?: boolean;
 }
 
 /** Attaches a container, and prints its addresses, one per line and without prefix length. */
@@ -29,7 +29,7 @@ export async function attach(words: readonly string[], options: AttachOptions): 
   const { namespace, label } = options;
   // Undefined leaves the choice of the DNS name to the router.
   let names: string[] | undefined;
-  if (options.withoutDns === true) names = [];
+  if (options.dns === false) names = [];
   else if (options.name !== undefined) names = [options.name];
   const client = new WeaveClient();
   const attaching = client.call("POST /v1/containers", {

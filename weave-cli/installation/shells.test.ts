@@ -13,7 +13,7 @@ test("commands, their commands and flags are completed, and nothing hidden", asy
   expect(await complete("dns")).toEqual(["dns"]);
   expect(await complete("flo")).toEqual(["flows"]);
   expect(await complete("policy", "")).toEqual(["explain", "ls", "rm", "show", "suggest"]);
-  expect(await complete("attach", "--w")).toEqual(["--without-dns"]);
+  expect(await complete("attach", "--no")).toEqual(["--no-dns"]);
   expect(await complete("status", "d")).toEqual(["datapath"]);
   expect(await complete("lab", "ki")).toEqual(["kill"]);
   expect(await complete("complete")).toEqual([""]);

@@ -18,7 +18,7 @@ const pollMs = 100;
  * Returns at once if DNS is off, the mesh is not bridged, systemd-resolved is absent, or the host is confined.
  */
 export async function awaitHostNames({ ipam, router }: StatusView): Promise<void> {
-  if (storedValue("no-dns") === "true" || ipam.mode !== "bridged" || resolvedInstance() === undefined) return;
+  if (storedValue("dns") === "false" || ipam.mode !== "bridged" || resolvedInstance() === undefined) return;
   const { members } = await new WeaveClient().call("GET /v1/members");
   if (members.some(({ id, networks }) => id === router.id && networks !== null)) return;
   const domain = storedValue("dns-domain") ?? defaultOf("dns-domain");

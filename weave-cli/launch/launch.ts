@@ -11,7 +11,9 @@ import { WeaveClient } from "../../api/client.ts";
 import { invalidSetting, parseConfigFile } from "../../api/config-file.ts";
 import {
   configFile,
+  flagFor,
   installedTokenFile,
+  isSwitch,
   launchOptions,
   oneTimeOptions,
   routedLimits,
@@ -62,11 +64,16 @@ import { claimLaunch } from "./launch-claim.ts";
 import { awaitDockerNetwork } from "./launch-docker.ts";
 import { stopRouter } from "./stop.ts";
 
-/** Maps the name of each given option to its value. An option without a value maps to the string `true`. */
+/** Maps the name of each given option to its value. A switch maps to the string `true` or `false`. */
 type Flags = ReadonlyMap<string, string>;
 
 /** The options that choose how a host is admitted to its mesh. They exclude each other. */
 const waysIn = ["join", "open", "password-file"];
+
+/** Returns the options among `waysIn` that the flags choose. `--no-open` chooses none. */
+function chosenWaysIn(flags: Flags): readonly string[] {
+  return waysIn.filter((name) => (name === "open" ? flags.get(name) === "true" : flags.has(name)));
+}
 
 /** Runs `weave launch` and `weave join`. `words` are the arguments: the peers, and perhaps a token among them. */
 export async function launch(words: readonly string[], options: Readonly<Record<string, unknown>>): Promise<void> {
@@ -76,6 +83,7 @@ export async function launch(words: readonly string[], options: Readonly<Record<
   mkdirSync(paths.directory, { recursive: true, mode: 0o755 });
   const peers = words.filter((word) => !isToken(word));
   const flags = flagsOf({ join: words.find(isToken), ...options });
+  assertNoSwitchValueIn(peers, flags);
   if (options["foreground"] === true) becomeRouter(argumentsOf(withTokenInFile(flags), peers));
 
   using _alone = claimLaunch(paths);
@@ -125,7 +133,7 @@ async function isLaunched(running: StatusView, flags: Flags, peers: readonly str
   const { router, ipam, targets } = running;
   const isOutside = router.admission === "invitation" ? await isOutsider(running) : ipam.range === null;
   if (isOutside && flags.has("join")) return false;
-  const mayChooseAgain = isOutside && waysIn.some((name) => flags.has(name));
+  const mayChooseAgain = isOutside && chosenWaysIn(flags).length > 0;
   if (!mayChooseAgain) assertMember(router, isOutside);
   const orders = {
     configuration: withChanges(readSettings(), changesOf(flags, [])),
@@ -200,6 +208,14 @@ function assertNoAdminKeyIn(words: readonly unknown[]): void {
     );
 }
 
+/** Rejects `--no-flows`, which would otherwise turn flows on and dial a host named `off`. @throws CONFIG_INVALID */
+export function assertNoSwitchValueIn(words: readonly string[], flags: Flags): void {
+  const value = words.find((word) => ["on", "off", "true", "false"].includes(word));
+  const name = [...flags.keys()].find(isSwitch);
+  if (value !== undefined && name !== undefined)
+    throw invalidSetting(value, `a switch takes no value. Use a flag such as --${name} or --no-${name}`);
+}
+
 /**
  * Whether an argument is a token. Only its first characters are tested, so that a truncated token is not taken for a
  * host name. Every token starts with the same bytes: the tag and the length of the field with the mesh's key.
@@ -212,10 +228,9 @@ function isToken(word: string): boolean {
 export function flagsOf(options: Readonly<Record<string, unknown>>): Map<string, string> {
   const flags = new Map<string, string>();
   for (const { name } of launchOptions) {
-    const given = options[propertyOf(name.replace(/^no-/, ""))];
+    const given = options[propertyOf(name)];
     if (typeof given === "string") flags.set(name, namesFile(name, given) ? resolve(given) : given);
-    // Commander turns `--no-dns` into the property `dns` with the value false. Other switches have the value true.
-    else if (given === !name.startsWith("no-")) flags.set(name, "true");
+    else if (typeof given === "boolean") flags.set(name, String(given));
   }
   return flags;
 }
@@ -235,7 +250,7 @@ function propertyOf(name: string): string {
 }
 
 function argumentsOf(flags: Flags, peers: readonly string[]): readonly string[] {
-  return [...Array.from(flags, ([name, value]) => `--${name}=${value}`), ...peers];
+  return [...Array.from(flags, ([name, value]) => flagFor(name, value)), ...peers];
 }
 
 /**
@@ -243,7 +258,7 @@ function argumentsOf(flags: Flags, peers: readonly string[]): readonly string[] 
  */
 function changesOf(flags: Flags, peers: readonly string[]): Changes {
   const changes = new Map<string, string | undefined>();
-  if (waysIn.some((name) => flags.has(name))) {
+  if (chosenWaysIn(flags).length > 0) {
     changes.set("open", undefined);
     changes.set("password-file", undefined);
   }
@@ -274,14 +289,14 @@ function assertSecretsInPlace(flags: Flags, configuration: string): void {
  * @throws CONFIG_INVALID
  */
 export function assertOneWayIn(flags: Flags, configuration: string): void {
-  const rival = ["open", "password-file"].find((name) => flags.has(name));
+  const rival = chosenWaysIn(flags).find((name) => name !== "join");
   if (flags.has("join") && rival !== undefined)
     throw invalidSetting(`--${rival}`, "a token is for a mesh with invitations. Remove this flag");
   if (flags.get("identity") !== "new") return;
   const { settings } = parseConfigFile(configuration, configFile);
   const token = flags.get("join") ?? settings.get("join")?.value;
   const hasToken = token !== undefined && (!isAbsolute(token) || existsSync(token));
-  if (hasToken || settings.has("open") || settings.has("password-file")) return;
+  if (hasToken || settings.get("open")?.value === "true" || settings.has("password-file")) return;
   throw invalidSetting(
     "--identity",
     "a new identity needs a token, so nothing was deleted. Run `weave invite` on an admin, then here `weave join --identity new TOKEN`. In a mesh without invitations, add --password-file or --open",

@@ -2,7 +2,7 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
 import { invalidSetting, optionNamed, parseConfigFile } from "../../api/config-file.ts";
-import { configFile, launchOptions, oneTimeOptions } from "../../api/launch-options.ts";
+import { configFile, flagFor, launchOptions, oneTimeOptions } from "../../api/launch-options.ts";
 import type { LaunchOrders } from "../../api/launch-orders.ts";
 import { runPaths } from "../../api/paths.ts";
 import type { StatusView } from "../../api/status.ts";
@@ -44,7 +44,7 @@ export async function set(words: readonly string[], options: SetOptions): Promis
   adoptProxy(changes);
   const orders = {
     configuration: withChanges(readSettings(), changes),
-    arguments: [...changes].flatMap(([name, value]) => (value === undefined ? [] : [`--${name}=${value}`])),
+    arguments: [...changes].flatMap(([name, value]) => (value === undefined ? [] : [flagFor(name, value)])),
   };
   const problem = await problemWith(orders);
   // A file with several errors must be repairable with one removal at a time, because each check stops at the first.
@@ -115,6 +115,7 @@ function changeOf(word: string, isDefault: boolean): readonly [string, string | 
   if (isDefault) return [name, undefined];
   if (oneTimeOptions.includes(name)) throw invalidSetting(name, "this flag of weave launch is never stored");
   if (value === undefined) throw invalidSetting(name, `it needs a value: ${name}=${option.value ?? "true"}`);
+  if (option.value === undefined && !["true", "false"].includes(value)) throw invalidSetting(name, "use true or false");
   return [name, name === "password-file" ? resolve(value) : value];
 }
 

@@ -3,12 +3,12 @@ import { expect, test } from "vitest";
 import { launchOptions } from "../../api/launch-options.ts";
 import { withChanges, withoutSettings } from "./stored-settings.ts";
 
-const text = "# our mesh\nmtu=1200  # PPPoE\n\n#port = 1\nrelay = off # metered\nmtu = 1300\nflows=off";
+const text = "# our mesh\nmtu=1200  # PPPoE\n\n#port = 1\nrelay = off # metered\nmtu = 1300\nflows=false";
 const changed = (changes: Record<string, string | undefined>) => withChanges(text, new Map(Object.entries(changes)));
 
 test("a setting is changed in its place, removed or added, and all comments stay", () => {
-  expect(changed({ mtu: "1280", relay: undefined, port: "7000", flows: "off" })).toBe(
-    "# our mesh\nmtu = 1280  # PPPoE\n\n#port = 1\n# metered\nflows=off\nport = 7000\n",
+  expect(changed({ mtu: "1280", relay: undefined, port: "7000", flows: "false" })).toBe(
+    "# our mesh\nmtu = 1280  # PPPoE\n\n#port = 1\n# metered\nflows=false\nport = 7000\n",
   );
   expect(withoutSettings(text)).toBe("# our mesh\n# PPPoE\n\n#port = 1\n# metered\n");
 });

@@ -66,7 +66,7 @@ test("the default values are valid, and what is no value of ours is refused", ()
 });
 
 test("all options of a launch can be values, but for those that the pods decide", () => {
-  const names = ["dns-listen-address", "no-dns"]; // pods ask CoreDNS
+  const names = ["dns-listen-address", "dns"]; // pods ask CoreDNS
   const decided = [
     ...names,
     "deferred-starts", // the pod has no access to Docker

@@ -56,7 +56,7 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("with the real program", 
       podMonitor: { enabled: true, labels: { release: "main" } },
     });
     expect(text).toContain("port = 7000");
-    expect(text).toContain("metrics-addr = 0.0.0.0:6782");
+    expect(text).toContain("metrics-address = 0.0.0.0:6782");
     expect(text).toContain("{ name: control, containerPort: 7000, hostPort: 7000, protocol: TCP }");
     for (const reserved of ["7000, protocol: UDP", "7001, protocol: UDP", "6781, protocol: TCP"])
       expect(text).toContain(`hostPort: ${reserved}`);
@@ -66,7 +66,7 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("with the real program", 
   test.each([
     [{ options: { "ipaloc-range": "10.0.0.0/8" } }, "'ipaloc-range' not allowed"],
     [{ options: { relay: false } }, "got boolean, want string"],
-    [{ options: { "metrics-addr": "192.0.2.1:6782" } }, "does not match"],
+    [{ options: { "metrics-address": "192.0.2.1:6782" } }, "does not match"],
     [{ sites: { server: "example.com" } }, "does not match"],
     [{ sites: { server: "203.0.113.1" }, options: { mode: "routed" } }, "addresses on the mesh"],
     [{ image: "" }, "/image"],

@@ -122,14 +122,14 @@ describe("30 containers", () => {
     await patiently(isReady).toBe(true);
     expect(await running()).toEqual(all);
     await awaitAnswers([...mainServers, ...dependents]);
-    report("deferred-starts=on, until all 30 answer", since);
+    report("deferred starts on, until all 30 answer", since);
     expect(await addresses()).toEqual(before);
     expect(await lab.sh("h1", `docker inspect -f {{.RestartCount}} ${all.join(" ")} | sort -u`)).toBe("0");
     expect(await lab.warnings("h1")).not.toContain("container");
     expect(await lab.addressChanges("h1")).toBe("");
   });
 
-  test("with deferred-starts=off, Docker starts the containers itself", { timeout }, async () => {
+  test("with deferred starts off, Docker starts the containers itself", { timeout }, async () => {
     await lab.setDeferredStarts("off");
     await cutPower();
     await rm(`${lab.folder}/h1/log`);
@@ -138,7 +138,7 @@ describe("30 containers", () => {
     // Before release 29, Docker fails a dependent container if it happens to start it first.
     const started = await running();
     await awaitAnswers([...mainServers, ...dependents.filter(({ name }) => started.includes(name))]);
-    report(`deferred-starts=off, until the ${started.length} that Docker started answer`, since);
+    report(`deferred starts off, until the ${started.length} that Docker started answer`, since);
     expect(await lab.sh("h1", `cat ${lab.folder}/h1/log`)).not.toContain("weave defers");
   });
 });

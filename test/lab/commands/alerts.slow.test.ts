@@ -16,7 +16,7 @@ import { until } from "../support/mesh-lab.ts";
 import { slownessNow } from "../support/slowness.ts";
 import { unpacked } from "../support/unpacked.ts";
 
-const metricsFlag = "--metrics-addr=0.0.0.0:6782";
+const metricsFlag = "--metrics-address=0.0.0.0:6782";
 const lab = containerLab({ hosts: 4, containers: 0, words: [`--flag=${metricsFlag}`, "--flag=--metrics-scope=mesh"] });
 const folder = mkdtempSync(`${tmpdir()}/weave-alerts-`);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));

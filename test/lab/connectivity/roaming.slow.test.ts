@@ -63,7 +63,7 @@ test("a host whose NAT forwards the TCP port alone is dialled, and sends to the 
   const targets = await lab.json<{ target: string }[]>("h1", "status", "targets");
   await weave("h1", "forget", ...targets.map(({ target }) => target));
   await weave("h1", "stop");
-  await weave("h1", "launch", "--no-discovery");
+  await weave("h1", "launch", "--no-peer-discovery");
   expect(await lab.json("h1", "status", "targets")).toEqual([]);
   await weave("h2", "connect", address);
   await reaches("h1c1", "h2c1");

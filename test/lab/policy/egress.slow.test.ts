@@ -274,7 +274,7 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
 
   // Without deferred starts, which Docker 29 never needs, Docker starts the containers before it reports their labels.
   test.each(release < 29 ? (["off", "on"] as const) : (["on"] as const))(
-    "after a reboot with deferred-starts=%s, the resolver is shut before the first instruction, and only in this container",
+    "after a reboot with deferred starts %s, the resolver is shut before the first instruction, and only in this container",
     async (value) => {
       await sh("h1", "docker rm -f plain both 2>/dev/null || true");
       await sh("h1", "docker run -d --name plain --restart always --network weave busybox");

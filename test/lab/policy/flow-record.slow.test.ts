@@ -139,11 +139,11 @@ test("a restart and a re-created container keep the rows, and the pause is not w
   expect(await sh("h1", `stat -c %a ${file}`)).toBe("600");
 });
 
-test("--flows off and weave reset delete the record, and others hear why a host has none", async () => {
+test("--no-flows and weave reset delete the record, and others hear why a host has none", async () => {
   const [ofFirst, ofSecond] = [await fileOf("h1"), await fileOf("h2")];
   await sh("h2", `weave stop; test -s ${ofSecond}`);
   expect((await recordsAt("h1", "all"))[1]?.state).toBe("silent");
-  await sh("h2", `weave launch --flows off; test ! -e ${ofSecond}`);
+  await sh("h2", `weave launch --no-flows; test ! -e ${ofSecond}`);
   await soon(async () => (await recordsAt("h1", "all"))[1]?.state).toBe("off");
   await sh("h1", `docker rm -f web; test -s ${ofFirst}; weave reset --force; test ! -e ${ofFirst}`);
 });

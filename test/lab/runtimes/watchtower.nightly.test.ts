@@ -11,7 +11,7 @@ import { endContainers } from "../support/runtimes/docker-host.ts";
 
 const lab = containerLab({ hosts: 2, containers: 0 });
 const { sh, folder } = lab;
-/** With this release and `deferred-starts=off`, containers get other addresses after a reboot. */
+/** With this release and `--no-deferred-starts`, containers get other addresses after a reboot. */
 const docker = { release: 28 } as const;
 const project = `
 x-service: &service
@@ -75,7 +75,7 @@ test("another host finds the updated services by name", async () => {
 });
 
 test.each(["on", "off"] as const)(
-  "the updated services are back after a reboot with deferred-starts=%s",
+  "the updated services are back after a reboot with deferred starts %s",
   async (value) => {
     await lab.setDeferredStarts(value);
     await labKill(lab.name, "h1", "host");

@@ -217,8 +217,11 @@ export function containerLab(options: MeshLabOptions) {
     /** Sets the option `deferred-starts` for the routers' next launches. `weave set` does not work in a lab. */
     async setDeferredStarts(value: "on" | "off"): Promise<void> {
       const state = await readLab(lab.name);
-      const others = state.launchFlags?.filter((flag) => !flag.startsWith("--deferred-starts=")) ?? [];
-      await writeLab({ ...state, launchFlags: [...others, `--deferred-starts=${value}`] });
+      const others = state.launchFlags?.filter((flag) => !/^--(no-)?deferred-starts$/.test(flag)) ?? [];
+      await writeLab({
+        ...state,
+        launchFlags: [...others, value === "on" ? "--deferred-starts" : "--no-deferred-starts"],
+      });
     },
 
     /** Starts a DNS server that listens at `address`, and has one answer for every name. */

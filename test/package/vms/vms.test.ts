@@ -111,7 +111,7 @@ cat >user-data <<'END'\n${await computer("home").ok("cat user-data")}END`;
     expect(await inQemu(forge("eth0"))).toContain("1 packets transmitted");
     expect(await inLxc(forge("ethwe"))).toContain("1 packets transmitted");
     expect(await arrived()).toBe("0");
-    await computer("home").ok("weave attach --without-dns --allow-address 192.168.77.9/32 10.36.7.7/13 legacy");
+    await computer("home").ok("weave attach --no-dns --allow-address 192.168.77.9/32 10.36.7.7/13 legacy");
     await soon(() => inQemu(forge("eth0")).then(arrived)).toMatch(/^[1-9]/);
   });
 

@@ -100,7 +100,7 @@ export class RuntimeHost {
     const daemon = new DockerDaemon(this.#site, this.#daemon);
     this.#models.docker = daemon;
     if (!isCalm) daemon.disturb();
-    if (deferredStarts) this.#site.flags = ["--deferred-starts", deferredStarts];
+    if (deferredStarts) this.#site.flags = [deferredStarts === "on" ? "--deferred-starts" : "--no-deferred-starts"];
     time.after(dockerAfterMs, () => daemon.boot());
     if (routerAfterMs === undefined) return;
     host.powerCut(false);

@@ -2,7 +2,7 @@
 {{- define "weave.options" -}}
 {{- $options := .Values.options -}}
 {{- if .Values.podMonitor.enabled -}}
-{{- $options = merge (dict) $options (dict "metrics-addr" "0.0.0.0:6782") -}}
+{{- $options = merge (dict) $options (dict "metrics-address" "0.0.0.0:6782") -}}
 {{- end -}}
 {{- if .Values.services.offer -}}
 {{- if .Values.secondary -}}{{- fail "services.offer needs weave as the pod network: set secondary=false" -}}{{- end -}}
@@ -22,5 +22,5 @@
 {{- end -}}
 
 {{- define "weave.metricsPort" -}}
-{{ index .Values.options "metrics-addr" | default ":6782" | splitList ":" | last }}
+{{ index .Values.options "metrics-address" | default ":6782" | splitList ":" | last }}
 {{- end -}}
