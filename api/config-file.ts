@@ -50,7 +50,7 @@ function unknownOptionsError(sources: ReadonlyMap<string, string>, path: string)
   const [line = path] = sources.values();
   const [source, noun, them] = names.length === 1 ? [line, "option", "it"] : [path, "options", "them"];
   const cause = `unknown ${noun} ${names.join(", ")}, perhaps from a newer release`;
-  return invalidSetting(source, `${cause}. To remove ${them}, run: weave set --default ${names.join(" ")}`, path);
+  return invalidSetting(source, `${cause}. To remove ${them}, run: weave unset ${names.join(" ")}`, path);
 }
 
 /**

@@ -10,7 +10,7 @@ export const noCommonSuite = "no-common-suite";
  * Explains the refusal in a sentence that ends with its code, without a full stop. Both lists are ordered best first.
  */
 export function refusalText(ours: readonly string[], theirs: readonly string[]): string {
-  return `the hosts have no cipher in common: this one accepts ${listed(ours)} and the peer ${listed(theirs)}. On both, run \`weave set cipher=auto\` (${noCommonSuite})`;
+  return `the hosts have no cipher in common: this one accepts ${listed(ours)} and the peer ${listed(theirs)}. On both, run \`weave set --cipher auto\` (${noCommonSuite})`;
 }
 
 /** Joins suite names. They come from the network, so every character that a terminal could interpret is replaced. */

@@ -23,8 +23,8 @@ import { serverNameOf } from "./tls.ts";
 const stepMs = 15_000;
 /** The time limit for connecting to each address of a name, except the last address. */
 const attemptMs = 6_000;
-const noProxy = "; if this network needs a proxy, set HTTPS_PROXY and run weave set proxy=env";
-const formerProxy = "; if this network needs no proxy, run weave set proxy=off";
+const noProxy = "; if this network needs a proxy, set HTTPS_PROXY and run weave set --proxy env";
+const formerProxy = "; if this network needs no proxy, run weave set --proxy off";
 
 /**
  * A tunnel failed. The message is one sentence for the user. It never quotes the proxy, which might echo a password.
@@ -133,7 +133,7 @@ function refusalOf(status: number, target: DialTarget, { credentials }: HttpProx
   const place = formatEndpoint(target);
   if (status === 407) {
     const what = credentials ? "refuses the user name or password" : "requires a password";
-    const remedy = "HTTPS_PROXY=http://USER:PASSWORD@HOST:PORT weave set proxy=env";
+    const remedy = "HTTPS_PROXY=http://USER:PASSWORD@HOST:PORT weave set --proxy env";
     return new TunnelError("tunnel-refused", `${label} ${what} (407); run ${remedy}`);
   }
   if (status >= 500) return new TunnelError("tunnel-failed", `${label} cannot reach ${place} (${answer})`);

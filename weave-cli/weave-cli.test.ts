@@ -6,7 +6,8 @@ import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { installation } from "../host/program.ts";
 import { closing } from "./lab-command/lab-demo.ts";
-import { assertNoSwitchValueIn, assertOneWayIn, flagsOf } from "./launch/launch.ts";
+import { flagsOf } from "./launch/flags.ts";
+import { assertNoSwitchValueIn, assertOneWayIn } from "./launch/launch.ts";
 import { targetsOf } from "./membership/connect.ts";
 import { unitTexts } from "./service/systemd.ts";
 

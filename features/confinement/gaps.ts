@@ -28,7 +28,7 @@ export function gapsOf({ confined, isRouted, trusting, lanPorts, twoWayRoutes }:
       feature: `--fast-path trusted= on ${host}`,
       hosts: namesOf(confined).filter((name) => name !== host),
       effect:
-        "a confined host that can send into a trusted network can forge packets for any network of the mesh. Keep it out of the trusted networks, or run weave set fast-path=off",
+        "a confined host that can send into a trusted network can forge packets for any network of the mesh. Keep it out of the trusted networks, or run weave set --fast-path off",
     })),
     ...lanPorts.flatMap(({ host, port, network }) => [
       {

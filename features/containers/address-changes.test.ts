@@ -50,7 +50,7 @@ test.each([
 test("the notice gives the command that turns deferred starts on, if they are off", async () => {
   const { stored, second, run } = await afterWeb();
   await run("old", second);
-  expect(stored.changeNotices({ ...host, defersStarts: false })[0]).toContain("run weave set deferred-starts=true");
+  expect(stored.changeNotices({ ...host, defersStarts: false })[0]).toContain("run weave set --deferred-starts");
 });
 
 test("the notice names the network if the container is on several", async () => {

@@ -103,7 +103,7 @@ function explain(
       if (runtime?.kind === "docker")
         return [
           "weave could not identify the container, which happens when Docker starts several at once",
-          `${defersStarts ? "" : "run weave set deferred-starts=true and "}start containers one at a time, use Docker 29 or later, or ${fix}`,
+          `${defersStarts ? "" : "run weave set --deferred-starts and "}start containers one at a time, use Docker 29 or later, or ${fix}`,
         ];
       if (runtime?.kind === "podman")
         return ["podman's event log did not have its labels", `check events_logger in containers.conf, or ${fix}`];

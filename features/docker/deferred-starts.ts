@@ -137,7 +137,7 @@ export class DeferredStarts {
     const { adapter } = this.#deps;
     const failed = [...this.#failed].flatMap(([id, text]) => (adapter.containers.has(id) ? text : []));
     const waiting =
-      "containers have not started, because weave starts them when Docker's API answers. If docker ps answers and this warning stays, run weave set deferred-starts=false and restart Docker";
+      "containers have not started, because weave starts them when Docker's API answers. If docker ps answers and this warning stays, run weave set --no-deferred-starts and restart Docker";
     return this.#hasRefused && !adapter.isUp ? [waiting, ...failed] : failed;
   }
 

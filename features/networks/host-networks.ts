@@ -223,7 +223,7 @@ export class Networks implements Feature {
       throw apiError("NETWORK_INVALID", text, { network: name });
     }
     if (name === defaultNetworkName && ipv6)
-      throw refused(name, "it exists. For IPv6 run weave set ipv6=true on each host");
+      throw refused(name, "it exists. For IPv6 run weave set --ipv6 on each host");
     if (name !== defaultNetworkName) await this.#deps.awaitRing(signal);
     this.#assertMayUse(name);
     return this.#serialize(async () => {

@@ -79,7 +79,7 @@ export class PortMapping implements Feature {
     const cause = this.#mapping ? this.#contradiction(this.#mapping) : this.#failure;
     if (cause === undefined) return [];
     return [
-      `${portMappingTexts.failed}: ${cause}. Check the home router's settings, or run: weave set port-mapping=false`,
+      `${portMappingTexts.failed}: ${cause}. Check the home router's settings, or run: weave set --no-port-mapping`,
     ];
   }
 

@@ -146,7 +146,7 @@ class Pool {
     // The block's first and last address stay free, because some programs refuse them.
     const size = cidrSize(this.#block.prefixLength) - 2;
     if (this.#taken.size >= size)
-      return `the range ${formatCidr(this.#block)} is full. Choose a larger range with weave set service-range=CIDR`;
+      return `the range ${formatCidr(this.#block)} is full. Choose a larger range with weave set --service-range CIDR`;
     const addressAt = (offset: number) => formatIpv4(this.#block.address + 1 + (offset % size));
     let offset = Number.parseInt(recordTag(keyOf({ network, name })), 16);
     while (this.#taken.has(addressAt(offset))) offset++;

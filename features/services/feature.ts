@@ -34,7 +34,7 @@ interface ServicesDeps extends FeatureContext, ViewDeps {
   routedNetworks(): readonly Cidr[];
 }
 
-const remedy = "Choose another range with weave set service-range=CIDR";
+const remedy = "Choose another range with weave set --service-range CIDR";
 /**
  * The interval of the liveness checks. A dead host can take 12.25 s from a check to become unreachable
  * (mesh/README.md#pings-and-roll-calls), and new connections must avoid it within 15 s.

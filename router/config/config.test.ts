@@ -114,9 +114,9 @@ describe("configuration", () => {
   });
 
   test("options and values of a newer release are refused with the command that removes them", () => {
-    expect(() => read([], "port = 1\nmotd = hi")).toThrow(/line 2: unknown option motd.*weave set --default motd$/);
-    expect(() => read([], "motd = hi\nsafe = 1\nmotd = ho")).toThrow(/weave set --default motd safe$/);
-    expect(() => read([], "log-level = chatty")).toThrow(/line 1: .*weave set --default log-level$/);
+    expect(() => read([], "port = 1\nmotd = hi")).toThrow(/line 2: unknown option motd.*weave unset motd$/);
+    expect(() => read([], "motd = hi\nsafe = 1\nmotd = ho")).toThrow(/weave unset motd safe$/);
+    expect(() => read([], "log-level = chatty")).toThrow(/line 1: .*weave unset log-level$/);
     // The command would not help with a flag, and it refuses to change the mode of a mesh.
     expect(() => read(["--log-level=chatty"], "log-level = info")).toThrow(/^(?!.*weave set)/);
     expect(() => read([], "mode = new")).toThrow(/^(?!.*weave set)/);

@@ -84,7 +84,7 @@ function withRemovalAdvice(error: unknown, { settings }: ConfigFile): unknown {
   if (!(error instanceof WeaveError) || error.code !== "CONFIG_INVALID") return error;
   const [name] = [...settings].find(([, { source }]) => source === error.facts["option"]) ?? [];
   if (name === undefined || neverRemoved.includes(name)) return error;
-  const text = `${error.message}. To return to the default, run: weave set --default ${name}`;
+  const text = `${error.message}. To return to the default, run: weave unset ${name}`;
   return new WeaveError(error.code, text, error.facts);
 }
 

@@ -79,8 +79,8 @@ describe("the archive", () => {
     expect(await shell("weave launch --mtu 12 || systemctl is-enabled weave || true")).toBe("disabled\n");
     await shell("weave launch --mtu 1300; systemctl is-enabled weave; /usr/local/libexec/netavark/weave info");
     const datapath = await shell("systemctl show -p MainPID weave-datapath");
-    await shell(`weave host rename ${(await router()).id} office; weave set conn-limit=50`);
-    expect(await shell("weave set open=true 2>&1 || true")).toContain("previous settings");
+    await shell(`weave host rename ${(await router()).id} office; weave set --conn-limit 50`);
+    expect(await shell("weave set --open 2>&1 || true")).toContain("previous settings");
     expect(await router()).toMatchObject({ name: "office", mtu: 1300, encryption: true });
     expect(await shell("systemctl show -p MainPID weave-datapath")).toBe(datapath);
 

@@ -1,15 +1,27 @@
-/** The flags of `weave launch` and `weave join`. */
+/** The flags of `weave launch`, `weave join` and `weave set`. */
 import { type Command, Help, Option } from "commander";
-import { type LaunchOption, launchOptions, type OptionName } from "../../api/launch-options.ts";
+import { type LaunchOption, launchOptions, type OptionName, oneTimeOptions } from "../../api/launch-options.ts";
 
 /** Adds all launch flags. `--help` shows only those in `common`; `--help-all`, the manual and completion show all. */
 export function addLaunchFlags(made: Command, common: readonly (OptionName | "foreground")[]): Command {
   for (const option of launchOptions)
     for (const flag of flagsFor(option)) made.addOption(flag.hideHelp(option.isHidden));
+  made.option("--foreground", "stay in the foreground, log to standard error as well, and store no flags");
+  return limitHelp(made, common);
+}
+
+/** Adds the launch flags that weave.conf stores. The others are hidden, and exist so that the command can explain them. */
+export function addStoredFlags(made: Command, common: readonly OptionName[]): Command {
+  for (const option of launchOptions)
+    for (const flag of flagsFor(option))
+      made.addOption(flag.hideHelp(option.isHidden || oneTimeOptions.includes(option.name)));
+  return limitHelp(made, common);
+}
+
+function limitHelp(made: Command, common: readonly string[]): Command {
   const full = made.configureHelp();
-  const shown: readonly string[] = [...common, "json", "help", "help-all"];
+  const shown = [...common, "json", "help", "help-all"];
   return made
-    .option("--foreground", "stay in the foreground, log to standard error as well, and store no flags")
     .option("--help-all", "display help with all flags")
     .configureHelp({
       ...full,

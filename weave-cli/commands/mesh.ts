@@ -4,7 +4,7 @@ import { type Command, Option } from "commander";
 import { defaultInvitation, defaultRange, usesMax } from "../../api/defaults.ts";
 import { allowOutdatedOption, checkingConfinement, command, lazily, repeated } from "./command.ts";
 import { durationOption } from "./duration-option.ts";
-import { addLaunchFlags } from "./launch-flags.ts";
+import { addLaunchFlags, addStoredFlags } from "./launch-flags.ts";
 import { withWaitOptions } from "./wait-options.ts";
 
 /** The limits of `--expires` and `--ephemeral`. */
@@ -147,19 +147,36 @@ export function addCommands(program: Command): void {
     .option("--ipalloc-range <CIDR>", "range of the containers' addresses", defaultRange)
     .action(lazily(async () => (await import("../membership/prepare.ts")).prepare));
 
-  command(program, {
-    usage: "set [settings...]",
+  const set = command(program, {
+    usage: "set",
     summary: "List or change the router's options",
     details:
-      "A setting is OPTION=VALUE; weave launch --help-all describes the options. This restarts the router, and stores the settings in /etc/weave/weave.conf if the router accepts them. Containers' traffic continues, unless you change the port, the fast path or the encryption.",
+      "This takes the flags of weave launch; weave set --help-all lists all of them. Without flags, it lists the stored options. A change restarts the router, and is stored in /etc/weave/weave.conf if the router accepts it. Containers' traffic continues, unless you change the port, the fast path or the encryption.",
     examples: [
       ["set", "list the options"],
-      ["set relay=100mbit peer-discovery=false", ""],
-      ["set --default relay", ""],
+      ["set --relay 100mbit --no-dns", ""],
+      ["set --dns", "turn the DNS server on again"],
     ],
-  })
-    .option("--default", "return the named options to their defaults, or remove options of a newer release")
-    .action(checkingConfinement(lazily(async () => (await import("../launch/set.ts")).set)));
+  });
+  // Arguments are accepted only so that the error can show the flags that they probably mean.
+  addStoredFlags(set, ["relay", "mtu", "ipv6", "port-mapping", "metrics-address", "log-level"])
+    .allowExcessArguments()
+    .action(
+      checkingConfinement(async (options: Record<string, unknown>) =>
+        (await import("../launch/set.ts")).set(set.args, options),
+      ),
+    );
+
+  command(program, {
+    usage: "unset <options...>",
+    summary: "Reset options of the router to their defaults",
+    details:
+      "This removes the options from /etc/weave/weave.conf, and applies the change as weave set does. After a downgrade, it also removes options that this release does not know.",
+    examples: [
+      ["unset relay", ""],
+      ["unset mtu dns", "weave set lists the names"],
+    ],
+  }).action(checkingConfinement(lazily(async () => (await import("../launch/set.ts")).unset)));
 
   command(program, {
     usage: "stop",

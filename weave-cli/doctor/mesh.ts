@@ -170,7 +170,7 @@ function floodFilter({ datapath: { floodFilter: filter } }: StatusView): readonl
           "flood-filter",
           `the flood filter does not run as configured (${mode}): ${problem}`,
           "a flood to weave's ports costs more processor time",
-          `remove the cause, or weave set flood-filter=${mode === "xdp" ? "nftables" : "off"}`,
+          `remove the cause, or weave set --flood-filter ${mode === "xdp" ? "nftables" : "off"}`,
         ),
   ];
   if (flooded.length === 0) return findings;

@@ -100,13 +100,13 @@ function mtuFinding({ devices, overlayMtu, tunnelBytes }: UnderlayFacts): Findin
     if (small.every(({ isTunnel }) => isTunnel))
       return ok(
         code,
-        `weave splits the packets that do not fit the VPN (${shown(small)}); weave set mtu=${fitting} on all hosts would avoid that${loss}`,
+        `weave splits the packets that do not fit the VPN (${shown(small)}); weave set --mtu ${fitting} on all hosts would avoid that${loss}`,
       );
     return warn(
       code,
       `containers' MTU ${overlayMtu} needs ${needed} bytes on the underlay, which has ${shown(small)}`,
       "weave fragments and reassembles large frames, so nothing is lost; but each of them takes two datagrams, and the fast path may be unusable",
-      `weave set mtu=${fitting} on all hosts, then restart all containers; or raise the underlay's MTU${loss}`,
+      `weave set --mtu ${fitting} on all hosts, then restart all containers; or raise the underlay's MTU${loss}`,
     );
   }
   if (devices.length === 0)
@@ -134,7 +134,7 @@ function rangeFinding({ range, rangeUse }: UnderlayFacts): Finding {
   if (conflicts.length === 0)
     return {
       ...ok("range", widerRoutesText(range, widerRoutes)),
-      next: `if none has, confirm the range with weave set ipalloc-range=${range}`,
+      next: `if none has, confirm the range with weave set --ipalloc-range ${range}`,
     };
   return fail(
     "range",

@@ -85,7 +85,7 @@ function sizes({ ways, packetBytes, tunnelBytes }: WaysFacts): readonly Finding[
         "path-mtu",
         `packets of more than ${least} bytes are lost between this host and ${names}, though the interface sends ${packetBytes}`,
         "weave must fragment containers' packets, which costs speed; other programs' connections between the hosts may hang",
-        `find the tunnel or switch on the way with the smaller MTU; or weave set mtu=${least - tunnelBytes} on all hosts, then restart all containers`,
+        `find the tunnel or switch on the way with the smaller MTU; or weave set --mtu ${least - tunnelBytes} on all hosts, then restart all containers`,
       ),
   );
 }

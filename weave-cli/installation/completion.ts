@@ -6,9 +6,11 @@
 import type { Command } from "commander";
 import { WeaveClient } from "../../api/client.ts";
 import { invalidField } from "../../api/error.ts";
+import { launchOptions } from "../../api/launch-options.ts";
 import { policyIdOf } from "../../api/policy-types.ts";
 import { fallBackTo } from "../../base/ignored-errors.ts";
 import { printLines } from "../output.ts";
+import { storedValue } from "../service/stored-settings.ts";
 
 const scripts = {
   bash: `_weave() {
@@ -48,6 +50,7 @@ const known: Readonly<Record<string, () => Promise<readonly string[]>>> = {
   view: async () => ["peers", "connections", "targets", "multicast", "ipam", "datapath"],
   policy: async () => (await client().call("GET /v1/policy")).policies.map(policyIdOf),
   service: async () => (await client().call("GET /v1/services")).map(({ name }) => name),
+  options: async () => launchOptions.map(({ name }) => name).filter((name) => storedValue(name) !== undefined),
   shell: async () => shells,
 };
 

@@ -5,7 +5,7 @@
 
 import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { hostname } from "node:os";
-import { isAbsolute, resolve } from "node:path";
+import { isAbsolute } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../../api/client.ts";
 import { invalidSetting, parseConfigFile } from "../../api/config-file.ts";
@@ -14,7 +14,6 @@ import {
   flagFor,
   installedTokenFile,
   isSwitch,
-  launchOptions,
   oneTimeOptions,
   routedLimits,
 } from "../../api/launch-options.ts";
@@ -60,6 +59,7 @@ import {
 import { failingConnections, failureText } from "../status/connection-problems.ts";
 import { awaitAdmission, awaitFounding, isOutsider } from "./admission.ts";
 import { awaitHostNames } from "./await-host-names.ts";
+import { flagsOf, isToken } from "./flags.ts";
 import { claimLaunch } from "./launch-claim.ts";
 import { awaitDockerNetwork } from "./launch-docker.ts";
 import { stopRouter } from "./stop.ts";
@@ -214,39 +214,6 @@ export function assertNoSwitchValueIn(words: readonly string[], flags: Flags): v
   const name = [...flags.keys()].find(isSwitch);
   if (value !== undefined && name !== undefined)
     throw invalidSetting(value, `a switch takes no value. Use a flag such as --${name} or --no-${name}`);
-}
-
-/**
- * Whether an argument is a token. Only its first characters are tested, so that a truncated token is not taken for a
- * host name. Every token starts with the same bytes: the tag and the length of the field with the mesh's key.
- */
-function isToken(word: string): boolean {
-  return word.startsWith("weave-Ci");
-}
-
-/** Converts commander's options back to flags. The router checks the values. */
-export function flagsOf(options: Readonly<Record<string, unknown>>): Map<string, string> {
-  const flags = new Map<string, string>();
-  for (const { name } of launchOptions) {
-    const given = options[propertyOf(name)];
-    if (typeof given === "string") flags.set(name, namesFile(name, given) ? resolve(given) : given);
-    else if (typeof given === "boolean") flags.set(name, String(given));
-  }
-  return flags;
-}
-
-/**
- * Whether the value of an option is a file's path, which must become absolute because the router runs in another
- * directory. A damaged token is not taken for a path, so that no error message repeats it.
- */
-function namesFile(option: string, value: string): boolean {
-  if (option !== "join") return option === "password-file";
-  return !isToken(value) && (existsSync(value) || /[./]/.test(value));
-}
-
-/** Commander's name of an option's property: `log-file` is `logFile`. */
-function propertyOf(name: string): string {
-  return name.replace(/-([a-z])/g, (_, letter: string) => letter.toUpperCase());
 }
 
 function argumentsOf(flags: Flags, peers: readonly string[]): readonly string[] {

@@ -1,14 +1,13 @@
-/** `weave set`: lists the stored options, or changes some and restarts the router with them. */
+/** `weave set` and `weave unset`: list the stored options, or change some and restart the router with them. */
 import { mkdirSync, rmSync } from "node:fs";
-import { resolve } from "node:path";
 import { invalidSetting, optionNamed, parseConfigFile } from "../../api/config-file.ts";
-import { configFile, flagFor, launchOptions, oneTimeOptions } from "../../api/launch-options.ts";
+import { configFile, flagFor, isSwitch, launchOptions, oneTimeOptions } from "../../api/launch-options.ts";
 import type { LaunchOrders } from "../../api/launch-orders.ts";
 import { runPaths } from "../../api/paths.ts";
 import type { StatusView } from "../../api/status.ts";
 import { WeaveError } from "../../base/error.ts";
 import { assertRoot, cliError } from "../error.ts";
-import { note, print } from "../output.ts";
+import { note, type OutputOptions, print } from "../output.ts";
 import { table } from "../render.ts";
 import { supervisorPid } from "../service/processes.ts";
 import { checkOrders, lastFailure, runningRouter, runsAs, startRouter } from "../service/router-service.ts";
@@ -16,12 +15,8 @@ import { adoptProxy, proxyDraft, storeWithProxy } from "../service/stored-proxy.
 import { hasIdentity, readSettings, storedValue, withChanges } from "../service/stored-settings.ts";
 import { isRouterUnit } from "../service/systemd.ts";
 import { awaitHostNames } from "./await-host-names.ts";
+import { flagsOf } from "./flags.ts";
 import { claimLaunch } from "./launch-claim.ts";
-
-export interface SetOptions {
-  readonly json?: boolean;
-  readonly default?: boolean;
-}
 
 const newMesh = "a mesh keeps the value with which it began. Run weave reset on all hosts, then launch a new mesh";
 /** Options that cannot change on a host that is in a mesh, with the remedy. */
@@ -31,12 +26,27 @@ const fixedInMesh = new Map([
   ["state-dir", "the router would lose its identity. Run weave stop and move the directory first"],
 ]);
 
-export async function set(words: readonly string[], options: SetOptions): Promise<void> {
-  const { json = false, default: isDefault = false } = options;
-  if (words.length === 0 && isDefault) throw invalidSetting("--default", "name the options, such as: --default mtu");
-  if (words.length === 0) return list(json);
+/** Runs `weave set`. `words` are its arguments, which are always a mistake. */
+export async function set(words: readonly string[], options: Readonly<Record<string, unknown>>): Promise<void> {
+  if (words.length > 0) throw argumentsError(words);
+  const json = options["json"] === true;
+  const flags = flagsOf(options);
+  if (flags.size === 0) return list(json);
+  const oneTime = oneTimeOptions.find((name) => flags.has(name));
+  if (oneTime !== undefined) throw invalidSetting(`--${oneTime}`, "this flag of weave launch is never stored");
   assertRoot("set");
-  const changes = new Map(words.map((word) => changeOf(word, isDefault)));
+  await change(flags, json);
+}
+
+export async function unset(names: readonly string[], { json = false }: Partial<OutputOptions>): Promise<void> {
+  assertRoot("unset");
+  for (const name of names) assertRemovable(name);
+  await change(new Map(names.map((name) => [name, undefined])), json);
+}
+
+/** Stores the changes, and puts them into effect if a router runs. An undefined value removes the option. */
+async function change(changes: Map<string, string | undefined>, json: boolean): Promise<void> {
+  const isRemoval = [...changes.values()].every((value) => value === undefined);
   const paths = runPaths(process.env);
   mkdirSync(paths.directory, { recursive: true, mode: 0o755 });
   using _alone = claimLaunch(paths);
@@ -49,7 +59,7 @@ export async function set(words: readonly string[], options: SetOptions): Promis
   const problem = await problemWith(orders);
   // A file with several errors must be repairable with one removal at a time, because each check stops at the first.
   const isRepair =
-    problem && isDefault && (await problemWith({ configuration: readSettings(), arguments: [] })) !== undefined;
+    problem && isRemoval && (await problemWith({ configuration: readSettings(), arguments: [] })) !== undefined;
   if (problem && !isRepair) throw problem;
   const running = await runningRouter();
   const isStored = orders.configuration === readSettings();
@@ -62,7 +72,7 @@ export async function set(words: readonly string[], options: SetOptions): Promis
     }
   if (problem) {
     storeWithProxy(orders.configuration);
-    const text = `removed ${words.join(", ")}, but the router cannot start with the other options: ${problem.message}`;
+    const text = `removed ${[...changes.keys()].join(", ")}, but the router cannot start with the other options: ${problem.message}`;
     throw new WeaveError(problem.code, text, problem.facts);
   }
   const wish = changes.get("name");
@@ -104,19 +114,44 @@ export function serviceRangeAdvice(before: string, after: string): string | unde
   return "all services get new addresses on this host. Restart the containers here that use services, because the old addresses stop working";
 }
 
-/** @throws CONFIG_INVALID */
-function changeOf(word: string, isDefault: boolean): readonly [string, string | undefined] {
+const peersRemedy = "use weave connect and weave forget to add or remove peers";
+
+/** Returns the error for arguments of `weave set`. For `OPTION=VALUE` and `OPTION VALUE`, it has the right command. */
+export function argumentsError(words: readonly string[]): WeaveError {
+  const [first = ""] = words;
+  const settings = words.length === 2 && !words.join().includes("=") ? [words.join("=")] : words;
+  if (/^peers\b/.test(first)) return invalidSetting(first, peersRemedy);
+  const flags = settings.map(flagMeantBy);
+  if (flags.every((flag) => flag !== undefined))
+    return invalidSetting(first, `options are flags. Run: weave set ${flags.join(" ")}`);
+  return invalidSetting(
+    first,
+    "weave set takes only flags, such as --relay off or --no-dns, and a switch takes no value. See weave set --help-all",
+  );
+}
+
+/** Translates `relay=off` to `--relay off`, and `dns=false` to `--no-dns`. Undefined if the meaning is not clear. */
+function flagMeantBy(word: string): string | undefined {
   const [name = "", value] = word.split(/=(.*)/s);
-  if (name === "peers") throw invalidSetting(name, "use weave connect to add or remove peers");
+  const positive = name.replace(/^no-/, "");
+  if (isSwitch(positive)) {
+    const isOn = [undefined, "true", "on"].includes(value);
+    if (!isOn && value !== "false" && value !== "off") return undefined;
+    return flagFor(positive, String(isOn === (name === positive)));
+  }
+  const option = launchOptions.find((candidate) => candidate.name === name);
+  return option && `--${name} ${value || option.value}`;
+}
+
+/** @throws CONFIG_INVALID */
+function assertRemovable(name: string): void {
+  if (name === "peers") throw invalidSetting(name, peersRemedy);
   // A stored option can be removed even if this release does not know it.
-  if (isDefault && value === undefined && storedValue(name) !== undefined) return [name, undefined];
-  const option = optionNamed(name, name);
-  if (isDefault && value !== undefined) throw invalidSetting(name, "--default takes only the names of options");
-  if (isDefault) return [name, undefined];
-  if (oneTimeOptions.includes(name)) throw invalidSetting(name, "this flag of weave launch is never stored");
-  if (value === undefined) throw invalidSetting(name, `it needs a value: ${name}=${option.value ?? "true"}`);
-  if (option.value === undefined && !["true", "false"].includes(value)) throw invalidSetting(name, "use true or false");
-  return [name, name === "password-file" ? resolve(value) : value];
+  if (storedValue(name) !== undefined) return;
+  if (name.includes("=")) throw invalidSetting(name, "weave unset takes only the names of options");
+  const positive = name.replace(/^no-/, "");
+  if (positive !== name && isSwitch(positive)) throw invalidSetting(name, `the option's name is ${positive}`);
+  optionNamed(name, name);
 }
 
 /** @throws SETUP_NOT_POSSIBLE */

@@ -83,7 +83,7 @@ export async function invite(options: InviteOptions): Promise<void> {
   if (invited.cluster !== null) await warnOfDenials(client, invited.cluster);
   const unmapped = router.warnings.find((text) => text.startsWith(portMappingTexts.failed));
   if (unmapped !== undefined) note(`weave: warning: ${unmapped}`);
-  const mapping = unmapped === undefined ? "run weave set port-mapping=true" : "repair the port mapping";
+  const mapping = unmapped === undefined ? "run weave set --port-mapping" : "repair the port mapping";
   if (invited.omitted.length > 0 && !json)
     note(`
 weave: warning: the token has no room for ${invited.omitted.join(", ")}.

@@ -22,7 +22,7 @@ export const metered: Situation = {
     const host = mesh.names.at(-1) as string;
     await mesh.grow([founder], others.slice(1));
     await mesh.awaitFullMesh(others, others.length);
-    await mesh.weave(host, "set", `conn-limit=${limit}`);
+    await mesh.weave(host, "set", `--conn-limit=${limit}`);
     await mesh.join([host]);
     say(`settling for ${settleSeconds} s, then counting for ${countedSeconds} s`);
     const megabytes = await idleMegabytesPerDay(mesh, host, signal);

@@ -125,7 +125,7 @@ describe("launch", () => {
     expect(await on("h1", "launch")).toMatchObject({ status: 0, stderr: expect.stringContaining("running already") });
     expect(await fails(3, "ROUTER_ALREADY_RUNNING", "launch", "--relay=off")).toContain("weave stop");
     // The lab launched it with --foreground.
-    expect(await statusOf("h1", "set", "relay=off")).toBe(9);
+    expect(await statusOf("h1", "set", "--relay=off")).toBe(9);
   });
 
   test("names the flag that is wrong, and leaves nothing running", async () => {
@@ -431,22 +431,28 @@ describe("set", () => {
     await othersRemembered(async () => [await statusOfH1()]);
     const ping = await startPing(mesh, "h1c1", "h2c1");
     const usual = await limit();
-    expect(await json("set", "conn-limit=70")).toEqual({ changed: true, restarted: true });
+    expect(await json("set", "--conn-limit=70")).toEqual({ changed: true, restarted: true });
     const [{ pid }, text] = [await router(), await stored()];
     expect(await limit()).toBe(70);
     expect(text).toMatch(/^conn-limit = 70$/m);
     expect(text).toMatch(/^# mine$/m);
     expect(await done("set")).toMatch(/^conn-limit +70 /m);
 
-    for (const wrong of ["mtu=12", "name=second", "identity=keep", "state-dir=/var/lib/weave/other"])
+    for (const wrong of [
+      "--mtu=12",
+      "--name=second",
+      "--identity=keep",
+      "--state-dir=/var/lib/weave/other",
+      "relay=off",
+    ])
       expect(await statusOf("h1", "set", wrong), wrong).toBe(2);
     expect((await router()).pid).toBe(pid);
     // Only the router knows that its mesh is encrypted.
-    const refused = await on("h1", "set", "conn-limit=90", "open=true");
+    const refused = await on("h1", "set", "--conn-limit=90", "--open");
     expect(refused).toMatchObject({ status: 2, stderr: expect.stringContaining("previous settings") });
     expect([await limit(), await stored()]).toEqual([70, text]);
 
-    await json("set", "--default", "conn-limit");
+    await json("unset", "conn-limit");
     expect(await limit()).toBe(usual);
     expect(await stopPings([ping])).toMatchObject([{ lost: [] }]);
   });
@@ -480,9 +486,9 @@ describe("stop, launch and reset", () => {
     const adviceOf = async (...words: string[]) =>
       /run: weave ([a-z -]+)/.exec((await on("h1", ...words)).stderr)?.[1]?.trim() ?? "";
     const first = await adviceOf("launch");
-    expect(first).toBe("set --default motd safe");
+    expect(first).toBe("unset motd safe");
     const second = await adviceOf(...first.split(" "));
-    expect(second).toBe("set --default log-level");
+    expect(second).toBe("unset log-level");
     await done(...second.split(" "));
     expect([await stored(), await adviceOf("status")]).toEqual(["", ""]);
 

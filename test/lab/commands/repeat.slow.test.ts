@@ -16,8 +16,8 @@ const rows: readonly Row[] = [
   ["h2", "join $(cat token) --name h2", ["join $(cat token) --name other", 3]],
   ["h2", "network accept --all", ["network accept", 2]],
   ["h1", "host unconfine h2"],
-  ["h2", "set relay=off", ["set relais=off", 2]],
-  ["h2", "set --default relay"],
+  ["h2", "set --relay off", ["set --relais off", 2]],
+  ["h2", "unset relay"],
   ["h2", "connect 10.99.0.1"],
   ["h2", "forget 10.99.0.1", ["forget h9", 4]],
   ["h2", "cluster join shop"],
@@ -154,7 +154,7 @@ describe("two hosts", () => {
     }
     expect(await changed("h2", "reset")).toBe(false);
     // A host without an identity can have settings.
-    expect([await changed("h2", "set relay=off"), await changed("h2", "reset --force")]).toEqual([true, true]);
+    expect([await changed("h2", "set --relay off"), await changed("h2", "reset --force")]).toEqual([true, true]);
     expect(await changed("h1", "bootstrap")).toBe(false);
     // The name has ended with the route's approval.
     expect((await shell("h1", "weave dns lookup printer")).status).toBe(4);
@@ -188,6 +188,6 @@ describe("two hosts", () => {
   test("an option that was only written to weave.conf is not in effect yet", async () => {
     await lab.ok("h1", "sh", "-c", "echo 'relay = off' >>/etc/weave/weave.conf");
     expect(await changed("h1", "launch --relay off")).toContain("other options");
-    expect(await lab.json("h1", "set", "relay=off")).toEqual({ changed: true, restarted: true });
+    expect(await lab.json("h1", "set", "--relay=off")).toEqual({ changed: true, restarted: true });
   });
 });

@@ -71,7 +71,7 @@ test("an admin renames a host, and a later --name is reported", async () => {
 
   await lab.ok("h3", "weave", "stop");
   expect(await refusal("h3", "launch", "--name=h3-again")).toContain("weave host rename office h3-again");
-  expect(await refusal("h3", "set", "name=other")).toContain("weave host rename");
+  expect(await refusal("h3", "set", "--name=other")).toContain("weave host rename");
   await lab.ok("h1", "weave", "host", "rename", "office", "h3");
   await lab.settled("h1", "h3");
   expect(await status("h3")).toMatch(/^h3 is /);

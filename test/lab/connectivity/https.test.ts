@@ -139,7 +139,7 @@ test("join, status and doctor name a wrong password", async () => {
 
 test("with the right password containers reach each other by name", async () => {
   await Promise.all([
-    sh("h2", `HTTPS_PROXY=${proxy} weave set proxy=env; weave status --wait 60s`),
+    sh("h2", `HTTPS_PROXY=${proxy} weave set --proxy env; weave status --wait 60s`),
     sh("h3", `https_proxy=${proxy} no_proxy='.corp, 192.168.0.0/16' weave join ${token}`),
   ]);
   for (const host of ["h2", "h3"]) await sh(host, `weave attach --name ${host}c1 /run/netns/wl-${lab.name}-${host}c1`);
@@ -232,7 +232,10 @@ describe("later", () => {
   });
 
   test("a plain address works through a proxy that permits its port", async () => {
-    await sh("h2", `HTTPS_PROXY=${proxy.replace("robot", "operator")} weave set proxy=env proxy-bypass=example.com`);
+    await sh(
+      "h2",
+      `HTTPS_PROXY=${proxy.replace("robot", "operator")} weave set --proxy env --proxy-bypass example.com`,
+    );
     const connected = await until(() => connection("h2", "h1"), { what: "h2 to connect" });
     expect(connected).toMatchObject({ remote: "10.99.0.1:6783" });
     await reaches("h2c1", "h4c1");
@@ -258,7 +261,7 @@ describe("later", () => {
     await sh("h3", "ip route replace default via 10.99.0.5; nft insert rule inet site in ip saddr 172.20.0.3 accept");
     await until(async () => (await sh("h3", "ip route get 172.20.0.3")).includes("dev weave"), { what: "the route" });
     await sh("h3", "echo 172.20.0.3 proxy.example >>/etc/hosts");
-    await sh("h3", `HTTPS_PROXY=${proxy.replace("10.99.0.5", "proxy.example")} weave set proxy=env`);
+    await sh("h3", `HTTPS_PROXY=${proxy.replace("10.99.0.5", "proxy.example")} weave set --proxy env`);
     await until(() => connection("h3", "h1"), { what: "h3 to connect" });
     expect(await sh("h3", "ip route get 172.20.0.3")).toContain("dev eth0");
   });

@@ -156,7 +156,7 @@ describe("a host that may use only port 443 and a proxy", () => {
     await sh(lab, "h2", "echo 198.51.100.1 hub.example >>/etc/hosts");
     await lab.ok("h1", "nft", "add rule inet closed c iifname != lo tcp dport 443 drop");
     await lab.start("h1", "python3", "-c", proxy).printed("ready");
-    await sh(lab, "h2", "HTTPS_PROXY=http://198.51.100.1:3128 weave set proxy=env");
+    await sh(lab, "h2", "HTTPS_PROXY=http://198.51.100.1:3128 weave set --proxy env");
     await expectConnected(lab, /hub\.example/);
     await lab.lab("cut", "h2", "uplink1");
     await expectStates(lab, "dead in-use");

@@ -97,7 +97,7 @@ describe("with invitations", () => {
     expect(await sh("h1", "weave launch 2>&1")).toMatch(notice);
     expect(await sh("h2", `${/weave join \S+/.exec(await sh("h1", "weave invite"))?.[0]} 2>&1`)).toMatch(notice);
     for (const host of ["h1", "h2"]) expect(await sh(host, "weave status")).not.toContain("10.0.0.0/8");
-    const confirmation = /^hint +range .*\n.*(weave set \S+)$/m.exec(await findings())?.[1];
+    const confirmation = /^hint +range .*\n.*(weave set \S+ \S+)$/m.exec(await findings())?.[1];
     await sh("h1", confirmation ?? "false");
     expect(await findings()).not.toContain("10.0.0.0/8");
     await sh("h1", "ip address add 10.33.0.1/32 dev eth0");

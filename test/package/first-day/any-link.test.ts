@@ -73,7 +73,7 @@ test("weave set asks the home router for the ports", async () => {
   writeFileSync(`${folder}/miniupnpd.conf`, `${miniupnpdSettings("UPnP", "switch")}\next_ip=11.0.0.1\n`);
   await world.internet.shell("home", `nft '${miniupnpdRules("UPnP")}'`);
   world.internet.serve("home", `${unpacked}/usr/sbin/miniupnpd -d -f ${folder}/miniupnpd.conf -P ${folder}/pid`);
-  await on("home", "ufw allow 6783; weave set port-mapping=true");
+  await on("home", "ufw allow 6783; weave set --port-mapping");
   await expect.poll(mappings, { timeout: 60_000, interval: 1_000 }).toBe(2);
   await on("home", "systemctl stop weave");
   expect(await mappings()).toBe(0);

@@ -59,7 +59,7 @@ test("2. Compose", async () => {
 
 test("3. names in a shell", async () => {
   await follow(guide("3."));
-  await on("vps", "weave set relay=100mbit && curl -sS web");
+  await on("vps", "weave set --relay 100mbit && curl -sS web");
   await expectItLasts();
   expect(await on("vps", "weave set")).toMatch(/^relay +100mbit/m);
   const [, home] = /^home .*?(10(\.\d+){3})/m.exec(await on("office", "weave status")) ?? [];

@@ -125,7 +125,7 @@ test("doctor's remedies for wg-quick's MTU and kill switch work", async ({ onTes
   onTestFinished(() => mesh.onEach(["home"], `iptables -F OUTPUT; ${stop}`));
   const doctor = "weave doctor --verbose || :";
   await mesh.on("home", start);
-  await mesh.onEach(bothHosts, `${/weave set mtu=\d+/.exec(await mesh.on("home", doctor))?.[0]}`);
+  await mesh.onEach(bothHosts, `${/weave set --mtu \d+/.exec(await mesh.on("home", doctor))?.[0]}`);
   expect(await mesh.on("home", doctor)).toContain("larger MTU than the mesh: crawler, friend, stranger, web-home");
   await mesh.onEach(bothHosts, "docker restart $(docker ps -q)");
   await mesh.eventually("home", "docker exec friend ping -4 -c1 -W2 -s 1340 web-vps").toBeDefined();
