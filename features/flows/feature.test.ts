@@ -129,7 +129,7 @@ test("a period selects flows by their last packet, with a minute's tolerance", a
   const since = async (sinceMs: number) => {
     const { flows } = await host.flows.busiest(10, { sinceMs });
     const { hosts } = await host.flows.week("self", { sinceMs });
-    return [flows, hosts.flatMap((own) => own.flows)].map((list) => list.map(({ from }) => from.name).sort());
+    return [flows, hosts.flatMap((own) => own.flows)].map((list) => list.map(({ from }) => String(from.name)).sort());
   };
   await host.run("old", 5);
   await host.runTasks(150_000);
