@@ -45,8 +45,8 @@ const ApprovalRequest = v.object({
 });
 
 export const routeNamesMax = 256;
-export type RouteName = Json<typeof RouteName>;
-const RouteName = v.object({
+export type AnnouncedRouteName = Json<typeof AnnouncedRouteName>;
+const AnnouncedRouteName = v.object({
   name: about(word, "Such as `printer`. A request may append the mesh's domain; a response never includes it."),
   address: about(word, "An IPv4 address of the route's network."),
 });
@@ -54,12 +54,12 @@ const ApproveRequest = v.object({
   ...ApprovalRequest.entries,
   names: v.optional(
     about(
-      listOf(RouteName, routeNamesMax),
+      listOf(AnnouncedRouteName, routeNamesMax),
       "DNS names of machines in the network. They replace the approval's current names, which stay if the field is absent. Not allowed together with `use`.",
     ),
   ),
 });
-const names = about(v.array(RouteName), "The DNS names in the approval, sorted.");
+const names = about(v.array(AnnouncedRouteName), "The DNS names in the approval, sorted.");
 const host = v.object({ id: v.string(), name: v.string() });
 
 export type RouteView = Json<typeof RouteView>;
@@ -107,7 +107,7 @@ export const RoutesView = v.object({
 });
 
 /** The API's operations for announced routes. `routes.ts` includes them in its table. */
-export const announcedRoutes = {
+export const announcedRouteOperations = {
   "GET /v1/routes": {
     summary: "List the routes that hosts announce to networks outside the mesh",
     answer: RoutesView,

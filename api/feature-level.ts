@@ -14,7 +14,7 @@ export const firstLevel = 1;
 export const featureLevel: number = 1;
 
 /** A record that is about to be written. */
-export interface Need {
+export interface PendingRecord {
   /** Names the record for the user, such as `policy/shop/db`. */
   readonly what: string;
   readonly level: number;
@@ -41,7 +41,7 @@ function namesBelow(level: number, hosts: Hosts): readonly string[] {
  * Returns a sentence for each record that members are too old for, which says what they will block.
  * @throws HOSTS_OUTDATED instead, unless `isAllowed`
  */
-export function checkOutdated(needs: readonly Need[], hosts: Hosts, isAllowed: boolean): readonly string[] {
+export function checkOutdated(needs: readonly PendingRecord[], hosts: Hosts, isAllowed: boolean): readonly string[] {
   if (!isAllowed) refuseOutdated(needs, hosts);
   return needs.flatMap(({ what, level }) => {
     const names = level > firstLevel ? namesBelow(level, hosts) : [];
@@ -57,7 +57,7 @@ export function checkOutdated(needs: readonly Need[], hosts: Hosts, isAllowed: b
  * Refuses records that a member is too old to enforce. Offline members count too, because they get the records later.
  * @throws HOSTS_OUTDATED
  */
-export function refuseOutdated(needs: readonly Need[], hosts: Hosts): void {
+export function refuseOutdated(needs: readonly PendingRecord[], hosts: Hosts): void {
   const level = maxOf(
     needs.map((need) => need.level),
     firstLevel,

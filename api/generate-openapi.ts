@@ -11,7 +11,7 @@ import * as names from "./names.ts";
 import { NetworkView } from "./networks.ts";
 import * as policy from "./policy.ts";
 import * as report from "./report.ts";
-import { type Route, routes } from "./routes.ts";
+import { type ApiRoute, routes } from "./routes.ts";
 import { labels } from "./schema.ts";
 import * as status from "./status.ts";
 
@@ -60,7 +60,7 @@ function contentOf(schema: GenericSchema, type = "application/json"): object {
   return { [type]: { schema: schemaOf(schema) } };
 }
 
-function operationOf(method: string, path: string, route: Route): object {
+function operationOf(method: string, path: string, route: ApiRoute): object {
   const inPath = [...path.matchAll(/\{(\w+)\}/g)].map(([, name = ""]) => name);
   const hasQuery = method === "GET" || method === "DELETE";
   const fields = route.request ? (inComponents(toJsonSchema(route.request, options)) as Fields) : {};

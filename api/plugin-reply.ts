@@ -1,5 +1,5 @@
 /** The router's HTTP replies to the executable of the CNI and netavark plugins. The executable prints their text. */
 import type { HttpReply } from "./routes.ts";
 
-export const done: HttpReply = { status: 200, text: "" };
+export const pluginDone: HttpReply = { status: 200, text: "" };
 export const printed = (json: object, status = 200): HttpReply => ({ status, text: `${JSON.stringify(json)}\n` });

@@ -6,7 +6,7 @@
 
 import * as v from "valibot";
 import { allowlistRoutes } from "./allowlists.ts";
-import { announcedRoutes } from "./announced-routes.ts";
+import { announcedRouteOperations } from "./announced-routes.ts";
 import { barrierRoutes } from "./barrier.ts";
 import { clusterRoutes } from "./cluster.ts";
 import {
@@ -87,7 +87,7 @@ import { about, ChangeView, done, type Json, type Parsed, requestListOf, withCha
 import { serviceRoutes } from "./services.ts";
 import { ReadyView, StatusView, VersionView } from "./status.ts";
 
-export interface Route {
+export interface ApiRoute {
   readonly summary: string;
   readonly request?: v.GenericSchema;
   /** The maximum size of the request's body, if it differs from the default of 64 KiB. */
@@ -122,14 +122,14 @@ export interface HttpReply {
 /** Calls `take` with each event until the returned function is called. */
 export type Subscribe<Event> = (take: (event: Event) => void) => () => void;
 
-type Reply<R extends Route> = R extends { isStream: true }
+type Reply<R extends ApiRoute> = R extends { isStream: true }
   ? Subscribe<Json<R["answer"]>>
   : R extends { otherAnswers: object }
     ? HttpReply
     : Json<R["answer"]>;
 
 /** Serves one route. `signal` is aborted when the client closes the connection. */
-type Handler<R extends Route> = (
+type Handler<R extends ApiRoute> = (
   request: R extends { request: infer S extends v.GenericSchema } ? Parsed<S> : unknown,
   signal: AbortSignal,
 ) => Reply<R> | Promise<Reply<R>>;
@@ -396,7 +396,7 @@ export const routes = {
       "Give the host the gateway address of CNI containers, if the mesh is not routed. Waits until the mesh has a ring",
     answer: ExposedView,
   },
-  ...announcedRoutes,
+  ...announcedRouteOperations,
   ...publishRoutes,
   ...discoveryRoutes,
   ...lanRoutes,
@@ -516,4 +516,4 @@ export const routes = {
     bodyBytesMax: 16 * mib,
     answer: v.looseObject({}),
   },
-} as const satisfies Readonly<Record<`${Method} /${string}`, Route>>;
+} as const satisfies Readonly<Record<`${Method} /${string}`, ApiRoute>>;

@@ -33,7 +33,7 @@ export interface BarrierResult {
   readonly failed: readonly { readonly name: string; readonly reason: string }[];
 }
 
-export function failureText({ name, reason }: BarrierResult["failed"][number]): string {
+export function barrierFailureText({ name, reason }: BarrierResult["failed"][number]): string {
   return `cannot update ${name}: ${reason}`;
 }
 

@@ -12,7 +12,7 @@ export function tunnelLink(host: string): string {
   return host + tunnelSuffix;
 }
 
-export function isTunnelLink(remote: string): boolean {
+export function isTunnelLinkAddress(remote: string): boolean {
   return remote.endsWith(tunnelSuffix);
 }
 

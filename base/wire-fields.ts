@@ -20,10 +20,10 @@ export const anyBytes = v.pipe(
   v.custom<Uint8Array>((value) => value instanceof Uint8Array),
   v.transform(plain),
 );
-export const keyField = v.pipe(bytesOf(32), v.transform(peerKeyOf));
+export const keyField = v.pipe(bytesField(32), v.transform(peerKeyOf));
 
 /** Returns a schema for a bytes field that has one of these lengths. */
-export function bytesOf(...lengths: readonly number[]) {
+export function bytesField(...lengths: readonly number[]) {
   const isRight = ({ length }: Uint8Array) => lengths.includes(length);
   return v.pipe(anyBytes, v.check(isRight));
 }
@@ -44,7 +44,7 @@ export function printableUpTo(bytesMax: number) {
 }
 
 /** Returns a schema for a list. It checks the length first, because a small message can hold very many empty items. */
-export function listOf<Item extends v.GenericSchema>(item: Item, lengthMax: number) {
+export function listField<Item extends v.GenericSchema>(item: Item, lengthMax: number) {
   const list = v.custom<v.InferInput<Item>[]>(Array.isArray);
   return v.pipe(list, v.maxLength(lengthMax), v.array(item), v.readonly());
 }

@@ -1,7 +1,7 @@
 /** `weave-ipam` frees only the addresses that a call names, also where one name is the beginning of another. */
 import { isDeepStrictEqual } from "node:util";
 import { expect, test } from "vitest";
-import type { Overlay } from "../features/containers/overlay.ts";
+import type { ContainerOverlay } from "../features/containers/overlay.ts";
 import type { AddressOwner } from "../features/containers/owners.ts";
 import { answerAddresses } from "./address-plugin.ts";
 import type { Invocation } from "./invocation.ts";
@@ -45,7 +45,7 @@ test.each([
     };
     return answerAddresses(
       invocation as unknown as Invocation,
-      overlay as unknown as Overlay,
+      overlay as unknown as ContainerOverlay,
       new AbortController().signal,
     );
   };

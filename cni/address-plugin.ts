@@ -4,24 +4,24 @@
  * router has no interface of its own that shows whether the container still exists.
  */
 
-import { done } from "../api/plugin-reply.ts";
+import { pluginDone } from "../api/plugin-reply.ts";
 import type { HttpReply } from "../api/routes.ts";
 import { formatCidr, subnetOf } from "../base/address.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
 import { type DualAddress, type Gateways, gatewaysAt } from "../features/containers/dual-address.ts";
-import type { Overlay } from "../features/containers/overlay.ts";
+import type { ContainerOverlay } from "../features/containers/overlay.ts";
 import { type AddressOwner, cniPrefix } from "../features/containers/owners.ts";
 import { sameAddress } from "../host/containers/inside.ts";
 import { assertAvailable, expected } from "./check.ts";
 import { cniError } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
-import { type CniNetwork, networkOf, requestsOf, validAttachmentsOf } from "./network.ts";
+import { type CniNetwork, readCniNetwork, requestsOf, validAttachmentsOf } from "./network.ts";
 import { renderResult } from "./result.ts";
 
 /** Runs one CNI command of the plugin `weave-ipam`, and returns the reply for the plugin executable. */
 export async function answerAddresses(
   invocation: Invocation,
-  overlay: Overlay,
+  overlay: ContainerOverlay,
   signal: AbortSignal,
 ): Promise<HttpReply> {
   const owner: AddressOwner = {
@@ -43,7 +43,7 @@ export async function answerAddresses(
     case "STATUS":
       await assertAvailable(overlay, ["addresses"]);
   }
-  return done;
+  return pluginDone;
 }
 
 /** Returns the string with which the owner name (`AddressOwner.container`) of this CNI network's containers begins. */
@@ -54,10 +54,10 @@ function prefixOf({ network }: Invocation): string {
 async function add(
   invocation: Invocation,
   owner: AddressOwner,
-  overlay: Overlay,
+  overlay: ContainerOverlay,
   signal: AbortSignal,
 ): Promise<HttpReply> {
-  const network = networkOf(invocation);
+  const network = readCniNetwork(invocation);
   const { subnet = overlay.subnet() } = network;
   const given: DualAddress[] = [];
   try {
@@ -87,7 +87,7 @@ async function gatewayOf(
   { network: name }: Invocation,
   { gateway, isGateway }: CniNetwork,
   [first]: readonly DualAddress[],
-  overlay: Overlay,
+  overlay: ContainerOverlay,
   signal: AbortSignal,
 ): Promise<Gateways> {
   if (gateway !== undefined) return { ipv4: gateway };
@@ -96,7 +96,7 @@ async function gatewayOf(
   return gatewaysAt(await overlay.allocate(owner, { kind: "subnet", subnet: subnetOf(first.ipv4) }, signal));
 }
 
-function check(invocation: Invocation, owner: AddressOwner, overlay: Overlay): void {
+function check(invocation: Invocation, owner: AddressOwner, overlay: ContainerOverlay): void {
   const { ips } = expected(invocation);
   const mine = overlay
     .held()
@@ -107,7 +107,7 @@ function check(invocation: Invocation, owner: AddressOwner, overlay: Overlay): v
   throw cniError("CNI_CHECK_FAILED", `${invocation.containerId} holds none of the addresses in prevResult`);
 }
 
-async function collect(invocation: Invocation, overlay: Overlay): Promise<void> {
+async function collect(invocation: Invocation, overlay: ContainerOverlay): Promise<void> {
   const valid = validAttachmentsOf(invocation);
   if (valid === undefined) return;
   const prefix = prefixOf(invocation);

@@ -4,7 +4,7 @@
  */
 
 import type { CniRequest } from "../api/containers.ts";
-import type { Overlay } from "../features/containers/overlay.ts";
+import type { ContainerOverlay } from "../features/containers/overlay.ts";
 import { portOf } from "../features/containers/owners.ts";
 import { defaultNetworkName, numberOf } from "../features/networks/network.ts";
 import { sameAddress } from "../host/containers/inside.ts";
@@ -12,8 +12,8 @@ import { bridgeOf } from "../host/devices/network-devices.ts";
 import type { CniOverlay } from "./delegate.ts";
 import { cniError } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
-import { meshNetworkOf, networkOf, previousResultOf } from "./network.ts";
-import type { CniResult } from "./result.ts";
+import { meshNetworkOf, previousResultOf, readCniNetwork } from "./network.ts";
+import type { PluginResult } from "./result.ts";
 
 /**
  * CHECK: compares the container's interface, addresses and routes with `prevResult`, the result of ADD.
@@ -38,7 +38,7 @@ export async function checkInterface(invocation: Invocation, call: CniRequest, o
     if (!addresses.some((assigned) => !assigned.isLocal && sameAddress(assigned.address, address)))
       throw fail(`${name} lacks the address ${address}`);
   const present = (await platform.routesThrough(name, netns)).map(({ destination }) => destination);
-  const { isDefaultGateway, routes } = networkOf(invocation);
+  const { isDefaultGateway, routes } = readCniNetwork(invocation);
   const ours = [...(isDefaultGateway ? ["0.0.0.0/0"] : []), ...routes.map(({ dst }) => dst)];
   const missing = previous.routes.find(
     ({ dst }) =>
@@ -62,7 +62,7 @@ export async function checkInterface(invocation: Invocation, call: CniRequest, o
 }
 
 /** Returns `prevResult`, the state that CHECK expects to find. @throws CNI_CONFIG_INVALID if it is missing */
-export function expected(invocation: Invocation): CniResult {
+export function expected(invocation: Invocation): PluginResult {
   const previous = previousResultOf(invocation);
   if (previous !== undefined) return previous;
   throw cniError("CNI_CONFIG_INVALID", "CHECK needs prevResult, the result of ADD");
@@ -73,7 +73,7 @@ export function expected(invocation: Invocation): CniResult {
  * because this host can still run workloads.
  * @throws CNI_NOT_AVAILABLE, CNI_CONNECTIVITY_LIMITED
  */
-export async function assertAvailable(overlay: Overlay, needed: readonly string[]): Promise<void> {
+export async function assertAvailable(overlay: ContainerOverlay, needed: readonly string[]): Promise<void> {
   const { checks } = await overlay.ready();
   const [failed] = needed.flatMap((name) => checks.filter((check) => check.name === name && !check.ok));
   if (failed === undefined) return;

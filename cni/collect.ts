@@ -5,7 +5,7 @@
  */
 
 import type { CniRequest } from "../api/containers.ts";
-import { done } from "../api/plugin-reply.ts";
+import { pluginDone } from "../api/plugin-reply.ts";
 import type { HttpReply } from "../api/routes.ts";
 import { ownerBy, portOf } from "../features/containers/owners.ts";
 import { assertSucceeded, type CniOverlay, runDelegate, throwCarried, toCarry } from "./delegate.ts";
@@ -37,7 +37,7 @@ export async function collectInterfaces(
     const tried = await Promise.allSettled(stale.map((owner) => overlay.containers.leave(owner)));
     for (const outcome of tried) if (outcome.status === "rejected") throw outcome.reason;
   };
-  if (program === undefined || delegated?.command === "GC") return step().then(() => done);
+  if (program === undefined || delegated?.command === "GC") return step().then(() => pluginDone);
   const failure = await step().catch(toCarry);
   const owner = [...delegations.values()].find((candidate) => valid?.has(candidate) === false);
   if (owner !== undefined) delegations.delete(portOf(owner));

@@ -7,21 +7,21 @@
 
 import * as v from "valibot";
 import type { CniRequest } from "../api/containers.ts";
-import { done } from "../api/plugin-reply.ts";
+import { pluginDone } from "../api/plugin-reply.ts";
 import type { HttpReply } from "../api/routes.ts";
 import { WeaveError } from "../base/error.ts";
 import { read } from "../base/json/read.ts";
 import { fieldsIn, isFields, parseJson } from "../base/json/values.ts";
-import type { Overlay } from "../features/containers/overlay.ts";
+import type { ContainerOverlay } from "../features/containers/overlay.ts";
 import type { AddressOwner } from "../features/containers/owners.ts";
 import { cniError, failureOf } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
 import { delegateOf } from "./network.ts";
 import type { CniPlatform } from "./platform.ts";
-import { CniResult } from "./result.ts";
+import { PluginResult } from "./result.ts";
 
 /** The router's functions that the CNI plugins use. */
-export interface CniOverlay extends Overlay {
+export interface CniOverlay extends ContainerOverlay {
   readonly platform: CniPlatform;
   /**
    * Returns the containers of a network for which a delegated IPAM plugin was asked for addresses. The key is the name
@@ -72,10 +72,10 @@ export function toCarry(error: unknown): WeaveError {
 }
 
 /** Parses the result that the IPAM plugin printed. @throws CNI_DELEGATE_FAILED, CNI_CONFIG_INVALID, FIELD_INVALID */
-export function delegatedResult(delegated: Delegated, program: string): CniResult {
+export function delegatedResult(delegated: Delegated, program: string): PluginResult {
   assertSucceeded(delegated, program);
   const parsed = parseJson(delegated.output);
-  if (isFields(parsed)) return read(CniResult, parsed, program);
+  if (isFields(parsed)) return read(PluginResult, parsed, program);
   throw cniError("CNI_DELEGATE_FAILED", `${program} printed no result`, { number: 6, details: delegated.output });
 }
 
@@ -98,7 +98,7 @@ export async function alsoDelegated(
     throwCarried(call);
     assertSucceeded(call.delegated, program);
   }
-  return done;
+  return pluginDone;
 }
 
 /** The exit status that the executable reports for a missing plugin. */

@@ -4,7 +4,7 @@ import type { CniRequest } from "../api/containers.ts";
 import { printed } from "../api/plugin-reply.ts";
 import type { HttpReply } from "../api/routes.ts";
 import { getOrCreate } from "../base/maps.ts";
-import type { Overlay } from "../features/containers/overlay.ts";
+import type { ContainerOverlay } from "../features/containers/overlay.ts";
 import type { AddressOwner } from "../features/containers/owners.ts";
 import type { Feature } from "../features/feature.ts";
 import { answerAddresses } from "./address-plugin.ts";
@@ -14,7 +14,7 @@ import { answerInterface } from "./interface-plugin.ts";
 import { invocationOf, versionToAnswer } from "./invocation.ts";
 import type { CniPlatform } from "./platform.ts";
 
-export function cniFeature(overlay: Overlay, platform: CniPlatform): Feature {
+export function cniFeature(overlay: ContainerOverlay, platform: CniPlatform): Feature {
   const byNetwork = new Map<string, Map<string, AddressOwner>>();
   const served = {
     ...overlay,

@@ -2,7 +2,7 @@
 
 import type { AddressRequest } from "../api/address-notation.ts";
 import type { CniRequest } from "../api/containers.ts";
-import { done } from "../api/plugin-reply.ts";
+import { pluginDone } from "../api/plugin-reply.ts";
 import type { HttpReply } from "../api/routes.ts";
 import { type Cidr, formatCidr, parseAddressWithPrefix, subnetOf } from "../base/address.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
@@ -24,12 +24,12 @@ import {
   type CniNetwork,
   delegateOf,
   meshNetworkOf,
-  networkOf,
   previousResultOf,
+  readCniNetwork,
   refuseUnsupported,
   requestsOf,
 } from "./network.ts";
-import { addedTo, type CniResult, type CniRoute, renderResult } from "./result.ts";
+import { addedTo, type CniRoute, type PluginResult, renderResult } from "./result.ts";
 
 /** Runs one CNI command of the plugin `weave-net`, and returns the reply for the plugin executable. */
 export async function answerInterface(
@@ -44,7 +44,7 @@ export async function answerInterface(
       return add(invocation, call, overlay, signal);
     case "DEL": {
       const answer = await alsoDelegated(invocation, call, () => overlay.containers.leave(owner));
-      if (answer === done) overlay.delegations(invocation.network).delete(portOf(owner));
+      if (answer === pluginDone) overlay.delegations(invocation.network).delete(portOf(owner));
       return answer;
     }
     case "CHECK":
@@ -73,7 +73,7 @@ interface Source {
   /** The gateways that the delegated IPAM plugin returned, each with the prefix length of the container's address. */
   readonly gateways: readonly string[];
   readonly routes: readonly CniRoute[];
-  readonly dns: CniResult["dns"];
+  readonly dns: PluginResult["dns"];
 }
 
 async function add(
@@ -85,7 +85,7 @@ async function add(
   const owner = ownerOf(invocation);
   const program = delegateOf(invocation);
   throwCarried(call);
-  const configured = networkOf(invocation);
+  const configured = readCniNetwork(invocation);
   refuseUnsupported(invocation, configured);
   const netns = await overlay.platform.namespaceOf(call);
   // For a delegated IPAM plugin, `ipam.subnet` is only this host's share of the network, not the network's subnet.
@@ -129,7 +129,7 @@ function ownSource(network: InterfaceConfig, overlay: CniOverlay): Source {
   return { ...nothing, addressRequests: requestsOf(network, subnet ?? overlay.subnet(), any), ipv6: undefined };
 }
 
-function delegatedSource({ ips, routes, dns }: CniResult): Source {
+function delegatedSource({ ips, routes, dns }: PluginResult): Source {
   const ipv4 = ips.flatMap(({ address }) => parseAddressWithPrefix(address) ?? []);
   return {
     addressRequests: ipv4.map((address) => ({ kind: "exact", address })),
@@ -147,7 +147,7 @@ async function attach(
   { network, netns, source }: { readonly network: InterfaceConfig; readonly netns: string; readonly source: Source },
   overlay: CniOverlay,
   signal: AbortSignal,
-): Promise<CniResult> {
+): Promise<PluginResult> {
   const gateways = inFamily(await gatewaysFor(network, source, overlay), network);
   // The host, as the gateway, does NAT for Services and mapped ports. A reply from a container on the same bridge is
   // bridged and not routed, so netfilter must see bridged frames too in order to undo the NAT.
@@ -179,7 +179,7 @@ async function attach(
 /**
  * Returns the routes of the pod's annotation `weave.route` if the interface is on the default network, which alone has
  * routes.
- * @throws ROUTE_REFUSED if the pod has the annotation and is not on that network, and as `Overlay.podRoutes`
+ * @throws ROUTE_REFUSED if the pod has the annotation and is not on that network, and as `ContainerOverlay.podRoutes`
  */
 async function podRoutesFor(
   { id, network = defaultNetworkName, spec = {} }: Joining,

@@ -1,7 +1,7 @@
 /** A network's own keys, where a real call would do harm if they were read wrongly. */
 import { expect, test } from "vitest";
 import type { Invocation } from "./invocation.ts";
-import { delegateOf, meshNetworkOf, networkOf, previousResultOf } from "./network.ts";
+import { delegateOf, meshNetworkOf, previousResultOf, readCniNetwork } from "./network.ts";
 
 test("addresses come from the router or from another plugin, never from the interface plugin itself", () => {
   const from = (type: string) => delegateOf({ config: { ipam: { type } } } as unknown as Invocation);
@@ -11,7 +11,7 @@ test("addresses come from the router or from another plugin, never from the inte
 
 function readAll(config: object) {
   const invocation = { config, arguments: new Map() } as unknown as Invocation;
-  return [delegateOf, meshNetworkOf, networkOf, previousResultOf].map((read) => read(invocation));
+  return [delegateOf, meshNetworkOf, readCniNetwork, previousResultOf].map((read) => read(invocation));
 }
 
 test.each([

@@ -26,7 +26,7 @@ import { overlayBridge } from "../host/devices/bridge.ts";
 import { parseAllowedAddress, unicastMac } from "../host/spoofing/allowed-address.ts";
 import { cniError } from "./error.ts";
 import type { Invocation } from "./invocation.ts";
-import { CniResult, CniRoute } from "./result.ts";
+import { CniRoute, PluginResult } from "./result.ts";
 
 const flag = (usual: boolean) => v.optional(v.boolean("true or false"), usual);
 const text = v.string("a text");
@@ -98,14 +98,14 @@ export function meshNetworkOf({ config }: Invocation): string | undefined {
   return read(MeshNetwork, config["network"], "network");
 }
 
-export type CniNetwork = Readonly<ReturnType<typeof networkOf>>;
+export type CniNetwork = Readonly<ReturnType<typeof readCniNetwork>>;
 
 /**
  * Reads the network's settings for this container. `runtimeConfig` takes precedence over `args`, and both take
  * precedence over CNI_ARGS, the oldest form.
  * @throws FIELD_INVALID, API_REQUEST_INVALID
  */
-export function networkOf({ config, arguments: given }: Invocation) {
+export function readCniNetwork({ config, arguments: given }: Invocation) {
   const { ipam, args, runtimeConfig: runtime, ...network } = read(Network, config);
   const ips = [runtime.ips, args.cni.ips].find((list) => list.length > 0);
   const labels = Object.fromEntries(args.cni.labels.map(({ key, value }) => [key, value]));
@@ -144,8 +144,8 @@ export function refuseUnsupported(invocation: Invocation, { ipMasq, gateway }: C
 }
 
 /** Returns the configuration's `prevResult`, or undefined if it has none. @throws FIELD_INVALID */
-export function previousResultOf({ config }: Invocation): CniResult | undefined {
-  return read(fieldsOf({ prevResult: v.optional(CniResult) }), config).prevResult;
+export function previousResultOf({ config }: Invocation): PluginResult | undefined {
+  return read(fieldsOf({ prevResult: v.optional(PluginResult) }), config).prevResult;
 }
 
 /** The keys under which GC gets the valid attachments: the specification's, and an older one that libcni also sends. */

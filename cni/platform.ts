@@ -1,5 +1,5 @@
 /** The host operations that the router's CNI handlers use. */
-import { namespaceOf } from "../features/containers/plugin-namespace.ts";
+import { resolveNetnsPath } from "../features/containers/plugin-namespace.ts";
 import { routesThrough } from "../host/containers/inside.ts";
 import { filterBridgedFrames } from "../host/devices/bridged-frames.ts";
 import { listAddresses } from "../host/netlink/address.ts";
@@ -7,7 +7,7 @@ import { getLink } from "../host/netlink/link.ts";
 import { macLeftByChain } from "./chain-result.ts";
 
 export interface CniPlatform {
-  readonly namespaceOf: typeof namespaceOf;
+  readonly namespaceOf: typeof resolveNetnsPath;
   readonly macLeftByChain: typeof macLeftByChain;
   /** Lets netfilter see bridged frames. */
   filterBridgedFrames(): Promise<unknown>;
@@ -18,7 +18,7 @@ export interface CniPlatform {
 }
 
 export const realCniPlatform: CniPlatform = {
-  namespaceOf,
+  namespaceOf: resolveNetnsPath,
   macLeftByChain,
   filterBridgedFrames,
   getLink,

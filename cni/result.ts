@@ -38,8 +38,8 @@ const Interface = atLeastFieldsOf({
 /** `address` has a prefix length, and `interface` is an index into the list of interfaces. */
 const Address = atLeastFieldsOf({ address: text, gateway: v.optional(text), interface: v.optional(number) });
 
-export type CniResult = v.InferOutput<typeof CniResult>;
-export const CniResult = fieldsOf({
+export type PluginResult = v.InferOutput<typeof PluginResult>;
+export const PluginResult = fieldsOf({
   interfaces: optionalListOf(Interface),
   ips: optionalListOf(Address),
   routes: optionalListOf(CniRoute),
@@ -48,7 +48,7 @@ export const CniResult = fieldsOf({
 });
 
 /** Appends our result to that of the earlier plugins in the chain. */
-export function addedTo(previous: CniResult | undefined, ours: CniResult): CniResult {
+export function addedTo(previous: PluginResult | undefined, ours: PluginResult): PluginResult {
   if (previous === undefined) return ours;
   const shift = previous.interfaces.length;
   const moved = ours.ips.map((ip) => (ip.interface === undefined ? ip : { ...ip, interface: ip.interface + shift }));
@@ -61,7 +61,7 @@ export function addedTo(previous: CniResult | undefined, ours: CniResult): CniRe
 }
 
 /** Renders a result as JSON in the format of `cniVersion`. The result of an IPAM plugin has no `interfaces`. */
-export function renderResult({ interfaces, ips, routes, dns }: CniResult, cniVersion: CniVersion): HttpReply {
+export function renderResult({ interfaces, ips, routes, dns }: PluginResult, cniVersion: CniVersion): HttpReply {
   const hasMtu = isAtLeast(cniVersion, "1.1.0");
   const saysFamily = !isAtLeast(cniVersion, "1.0.0");
   return printed({

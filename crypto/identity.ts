@@ -15,7 +15,7 @@ export interface Identity {
 }
 
 /** Derives the key pair and the host id from a 32-byte seed. */
-export function identityOf(crypto: Crypto, seed: Uint8Array): Identity {
+export function deriveIdentity(crypto: Crypto, seed: Uint8Array): Identity {
   const publicKey = crypto.signingPublicKey(seed);
   return { seed, publicKey, key: peerKeyOf(publicKey), id: hostIdOf(crypto, publicKey) };
 }

@@ -1,7 +1,7 @@
 /** The sessions' key agreement: both sides have the same keys exactly when they saw the same messages. */
 import { describe, expect, it } from "vitest";
 import { seededRandom } from "../base/random.ts";
-import { type Identity, identityOf } from "./identity.ts";
+import { deriveIdentity, type Identity } from "./identity.ts";
 import { realCrypto } from "./primitives.ts";
 import {
   answerSession,
@@ -20,7 +20,7 @@ describe.each([
   ["real", realCrypto],
   ["stand-in", standInCrypto],
 ])("session keys over %s primitives", (_, crypto) => {
-  const [a, b, c] = [1, 2, 3].map((seed) => identityOf(crypto, bytes(seed))) as [Identity, Identity, Identity];
+  const [a, b, c] = [1, 2, 3].map((seed) => deriveIdentity(crypto, bytes(seed))) as [Identity, Identity, Identity];
   const deps = { crypto, random: seededRandom(5) };
   const parties = (identity: Identity, remote: Identity): SessionParties => ({
     identity,

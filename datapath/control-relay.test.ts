@@ -1,6 +1,6 @@
 /** How routers and processes learn which hosts relay, across a restart that changes it; in virtual time. */
 import { expect, test } from "vitest";
-import { settleMs } from "./tables.ts";
+import { inheritedTablesMs } from "./tables.ts";
 import { pinging } from "./testing/expectations.ts";
 import { type ToyHost, ToyMesh } from "./testing/toy-mesh.ts";
 
@@ -28,7 +28,7 @@ test("a host that begins to relay nothing tells its process and its peers, whose
   expect(a.router!.status().relayKbits).toBe(0);
   // Peers that do not know of the change yet are still served.
   expect(passesOn()).toBeUndefined();
-  mesh.run(settleMs);
+  mesh.run(inheritedTablesMs);
   expect(passesOn()).toBe(0);
   restart(0);
   expect(passesOn()).toBe(0);

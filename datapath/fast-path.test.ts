@@ -14,7 +14,7 @@ import type {
   FastPathOutput,
 } from "./fast-path-types.ts";
 import type { FastPathEntry, PeerCounters } from "./process-messages.ts";
-import { settleMs } from "./tables.ts";
+import { inheritedTablesMs } from "./tables.ts";
 import { type ToyHost, ToyMesh } from "./testing/toy-mesh.ts";
 
 const options: FastPathOptions = { policy: { kind: "all" }, encrypted: false, port: 6784 };
@@ -228,7 +228,7 @@ describe("a fast path", () => {
     poor.step({ kind: "fast-path-kernel", devices: { ...devices, vxlan: 0 }, unusable: "no VXLAN" });
     poor.offered(2);
     expect(poor.why(2)).toBe("unavailable: this host cannot use the fast path: no VXLAN");
-    poor.run(settleMs);
+    poor.run(inheritedTablesMs);
     expect(poor.told.size).toBe(0);
     expect(new FastPath(undefined).offerTo(keyOf(2))).toBeUndefined();
   });
@@ -334,7 +334,7 @@ describe("what an earlier router left", () => {
         ["b", ""],
       ]),
     );
-    testbed.run(settleMs);
+    testbed.run(inheritedTablesMs);
     expect(testbed.kernel?.inherited).toBeUndefined();
     const outputs = testbed.step({ kind: "counters", peers: [counters(3, live)] });
     expect(outputs).toMatchObject([{ message: { remove: [3] } }]);

@@ -6,7 +6,7 @@
  * runs. This machine also explains the state to users.
  *
  * After a restart, entries of the earlier router stay in the kernel and in the process until the peer's next handshake,
- * or for `settleMs`. The number of MACs is limited in fast-path-macs.ts, and the kernel's entries change at most once
+ * or for `inheritedTablesMs`. The number of MACs is limited in fast-path-macs.ts, and the kernel's entries change at most once
  * in `spacingMs`. Cost: O(1) for each MAC, O(MACs of agreed peers) for a change of the kernel's entries.
  */
 
@@ -28,7 +28,7 @@ import type {
   RouteState,
 } from "./fast-path-types.ts";
 import type { FastPathDevicesEntry, FastPathEntry, PeerCounters } from "./process-messages.ts";
-import { parts, settleMs } from "./tables.ts";
+import { inheritedTablesMs, parts } from "./tables.ts";
 
 /** The minimum time between two updates of the kernel's entries. */
 const spacingMs: Millis = 100;
@@ -91,7 +91,7 @@ export class FastPath {
   step(now: Millis, input: FastPathInput): readonly FastPathOutput[] {
     // With the fast path disabled there is nothing to do, because the router removed the kernel's entries at launch.
     if (this.#options.policy.kind === "never") return [];
-    if (this.#graceEndsAt === never && !this.#isGraceOver) this.#graceEndsAt = now + settleMs;
+    if (this.#graceEndsAt === never && !this.#isGraceOver) this.#graceEndsAt = now + inheritedTablesMs;
     this.#take(now, input);
     if (this.#graceEndsAt <= now) this.#endGracePeriod();
     if (this.#busyChangesAt <= now) this.#tellProcess(now);

@@ -15,7 +15,7 @@ import type { Millis } from "../base/time.ts";
 import type { ControlPeer } from "./control-peer.ts";
 import type { BlockedUdp, PathCandidate } from "./datapath-types.ts";
 import type { FastPath } from "./fast-path.ts";
-import { detourReason, directReason, lossOf, verdictText } from "./path-verdict.ts";
+import { detourReason, directReason, probeLossOf, verdictText } from "./path-verdict.ts";
 import type { PathCounters, PeerCounters } from "./process-messages.ts";
 import type { ProcessTables } from "./process-tables.ts";
 
@@ -153,7 +153,7 @@ function isSame(a: Endpoint | undefined, b: Endpoint | undefined): boolean {
 }
 
 function numbersOf(path: PathCounters): Pick<PathCandidate, "rttMicros" | "loss"> {
-  return { rttMicros: path.rttMicros < 0 ? undefined : path.rttMicros, loss: lossOf(path) };
+  return { rttMicros: path.rttMicros < 0 ? undefined : path.rttMicros, loss: probeLossOf(path) };
 }
 
 function relayInUse(measured: PathCounters | undefined): string {

@@ -5,7 +5,7 @@ import type { PathCounters, PeerCounters } from "./process-messages.ts";
 const requestsMin = 3;
 
 /** Returns the share of the last minute's probes that did not reach the peer, 0 to 1, or undefined if too few. */
-export function lossOf({ requests, lost }: PathCounters): number | undefined {
+export function probeLossOf({ requests, lost }: PathCounters): number | undefined {
   return requests < requestsMin ? undefined : Math.min(1, lost / requests);
 }
 
@@ -63,6 +63,6 @@ export function detourReason({ paths }: PeerCounters): string {
 }
 
 function lossText(path: PathCounters): string {
-  const loss = lossOf(path);
+  const loss = probeLossOf(path);
   return loss === undefined ? "packets" : `about ${Math.max(1, Math.round(100 * loss))} % of the packets`;
 }

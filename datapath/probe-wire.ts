@@ -18,7 +18,7 @@ const macBytes = 16;
 /** The first two bytes of a probe: the protocol version and the datagram type, as in native/wire.h. */
 const versionAndType = [1, 3];
 
-export interface Probe {
+export interface ReconnectProbe {
   readonly kind: (typeof probeKinds)[number];
   readonly shortId: number;
   /** A value that the receiver must send back in `echo`, to prove that it gets datagrams at the probed endpoint. */
@@ -40,7 +40,7 @@ export function probeKeyOf(crypto: Crypto, pairKey: Uint8Array, receiver: PeerKe
   return { index: viewOf(bytes).getUint32(0) || 1, macKey: bytes.slice(4) };
 }
 
-export function encodeProbe(crypto: Crypto, key: ProbeKey, probe: Probe): Uint8Array {
+export function encodeProbe(crypto: Crypto, key: ProbeKey, probe: ReconnectProbe): Uint8Array {
   const body = concatBytes(new Uint8Array(12), probe.cookie, probe.echo, probe.content);
   body.set([...versionAndType, probeKinds.indexOf(probe.kind) + 1]);
   viewOf(body).setUint32(4, key.index);
@@ -49,7 +49,7 @@ export function encodeProbe(crypto: Crypto, key: ProbeKey, probe: Probe): Uint8A
 }
 
 /** Authenticates and decodes a probe. Returns undefined if it is malformed, or was not made with this key. */
-export function decodeProbe(crypto: Crypto, key: ProbeKey, datagram: Uint8Array): Probe | undefined {
+export function decodeProbe(crypto: Crypto, key: ProbeKey, datagram: Uint8Array): ReconnectProbe | undefined {
   if (datagram.length < headerBytes + macBytes || viewOf(datagram).getUint32(4) !== key.index) return undefined;
   const body = datagram.subarray(0, -macBytes);
   if (!secretsEqual(macOf(crypto, key, body), datagram.subarray(-macBytes))) return undefined;

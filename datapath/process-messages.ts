@@ -8,7 +8,7 @@
  * router.
  */
 import * as v from "valibot";
-import { listOf } from "../base/wire-fields.ts";
+import { listField } from "../base/wire-fields.ts";
 import type { OwnershipMessage } from "./ownership-table.ts";
 import type { DataSuite } from "./suite.ts";
 
@@ -171,7 +171,7 @@ const mac = text(/^([0-9a-f]{2}:){5}[0-9a-f]{2}$/);
 /** A MAC. In a separate network it is followed by `@` and the network's number (datapath/kernel/network-mac.ts). */
 const macInNetwork = text(/^([0-9a-f]{2}:){5}[0-9a-f]{2}(@[1-9][0-9]{0,4})?$/);
 /** The separate networks whose TAP devices the process has. */
-const networks = listOf(integer(1, 65_535), 1_024);
+const networks = listField(integer(1, 65_535), 1_024);
 const ip = text(/^[0-9a-f:.]{2,45}$/);
 const endpoint = v.object({ host: ip, port: integer(1, 65_535) });
 const network = integer(0, 0xffff);
@@ -192,16 +192,16 @@ const peerEntry = v.object({
   /** The peer's public key. If the key of a short id changes, it is another host, and the old sessions are removed. */
   key: text(/^[0-9a-f]{64}$/),
   /** The networks to which an admin has confined the peer. Absent if the peer may use all networks. */
-  networks: v.optional(listOf(network, 4_096)),
+  networks: v.optional(listField(network, 4_096)),
   /** The peer's UDP address and port. Absent for a peer that is reached only through relays. */
   endpoint: v.optional(endpoint),
   /** The next hops as short ids, in failover order. The peer's own short id stands for the direct path. */
-  hops: listOf(id, 4_096),
+  hops: listField(id, 4_096),
 });
 export type PeerEntry = v.InferOutput<typeof peerEntry>;
 
 /** The peers to which we forward floods from `source`. Our own id means floods from our containers. */
-const floodEntry = v.object({ source: id, hops: listOf(id, 4_096) });
+const floodEntry = v.object({ source: id, hops: listField(id, 4_096) });
 export type FloodEntry = v.InferOutput<typeof floodEntry>;
 
 /** A path to a peer, as measured from end to end (native/paths/path_choice.h). */
@@ -251,12 +251,12 @@ const peerCounters = v.object({
   relayedBytes: count,
   relayedFor: count,
   /** The direct paths to the peer, and the relays that were measured. The list is empty while there is no traffic. */
-  paths: listOf(pathCounters, 64),
+  paths: listField(pathCounters, 64),
   /**
    * The peer's interface addresses that have not answered, listed only while there is traffic.
    * `isUnroutable` is set if no private address of ours has a route to the address.
    */
-  silentAddresses: v.optional(listOf(v.object({ endpoint, isUnroutable: v.boolean() }), 64)),
+  silentAddresses: v.optional(listField(v.object({ endpoint, isUnroutable: v.boolean() }), 64)),
   /** Frames take a relay although the direct path may work, because the relay is clearly better. */
   isDetour: v.optional(v.boolean()),
   /** The hop in use now (short id), 0 when none works. */
@@ -343,9 +343,9 @@ const event = v.variant("kind", [
     shortId: idOrNone,
     relayKbits: v.optional(count),
     /** The sessions that the process has. Those of one peer are listed oldest first. */
-    sessions: listOf(v.object({ localIndex: id, peer: id, sending: v.boolean() }), entriesMax),
-    peers: listOf(peerEntry, entriesMax),
-    floods: listOf(floodEntry, entriesMax),
+    sessions: listField(v.object({ localIndex: id, peer: id, sending: v.boolean() }), entriesMax),
+    peers: listField(peerEntry, entriesMax),
+    floods: listField(floodEntry, entriesMax),
   }),
   /** Lists the process's separate networks. Sent after `take-taps`, and when a network's TAP device is gone. */
   v.object({ kind: v.literal("networks"), networks }),
@@ -377,24 +377,24 @@ const event = v.variant("kind", [
   /** Two hosts claim the MAC alternately (0 is this host). Sent when the flapping begins, then once a minute. */
   v.object({ kind: v.literal("mac-flapping"), mac, peers: v.tuple([idOrNone, idOrNone]) }),
   /** A part of the MAC table, sent after `query`. It also reports, with peer 0, the MACs of a removed network. */
-  v.object({ kind: v.literal("macs"), macs: listOf(v.tuple([macInNetwork, idOrNone]), 512) }),
+  v.object({ kind: v.literal("macs"), macs: listField(v.tuple([macInNetwork, idOrNone]), 512) }),
   /** The fast path to a peer has come into use (`live`), or is no longer used. */
   v.object({ kind: v.literal("fast-path"), peer: id, live: v.boolean() }),
   /** The groups that have listeners on this host, as `NetworkGroups`. */
   v.object({
     kind: v.literal("groups"),
-    networks: listOf(v.object({ network, groups: v.optional(listOf(group, 1_024)) }), 256),
+    networks: listField(v.object({ network, groups: v.optional(listField(group, 1_024)) }), 256),
   }),
   /** Each multicast group's bytes a second to and from other hosts. Sent after each second with multicast traffic. */
   v.object({
     kind: v.literal("group-rates"),
-    rates: listOf(v.object({ network, group, sent: count, received: count }), 1_024),
+    rates: listField(v.object({ network, group, sent: count, received: count }), 1_024),
   }),
   /**
    * Totals since the start by name, and counters of each peer. Sent after `query`, every second while there is traffic,
    * a failed path or a change of `peers`, and otherwise every 5 s.
    */
-  v.object({ kind: v.literal("counters"), totals: counts, peers: listOf(peerCounters, entriesMax), macs: count }),
+  v.object({ kind: v.literal("counters"), totals: counts, peers: listField(peerCounters, entriesMax), macs: count }),
 ]);
 type EventOfLine = v.InferOutput<typeof event>;
 

@@ -10,7 +10,15 @@ import { pushAll } from "../base/lists.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { OwnershipMessage } from "./ownership-table.ts";
 import type { FromProcess, SessionEntry, ToProcess } from "./process-messages.ts";
-import { differences, emptyTables, joinInherited, parts, settleMs, type Tables, withoutPeers } from "./tables.ts";
+import {
+  differences,
+  emptyTables,
+  inheritedTablesMs,
+  joinInherited,
+  parts,
+  type Tables,
+  withoutPeers,
+} from "./tables.ts";
 
 const askAgainAfterMs = 2_000;
 
@@ -84,7 +92,7 @@ export class ProcessTables {
     };
     if (this.#isFirstState && (state.peers.length > 0 || state.sessions.length > 0)) {
       this.#inherited = this.#known;
-      this.#graceEndsAt = now + settleMs;
+      this.#graceEndsAt = now + inheritedTablesMs;
     }
     this.#isFirstState = false;
     this.#isDirty = true;

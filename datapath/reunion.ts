@@ -22,7 +22,7 @@ import { pairKeyOf } from "../crypto/pair-keys.ts";
 import { type Contact, Contacts } from "./contacts.ts";
 import type { ControlPeer } from "./control-peer.ts";
 import type { DatapathDeps, DatapathOutput, Overlay, OverlayPeer } from "./datapath-types.ts";
-import { cookieBytes, decodeProbe, encodeProbe, type Probe } from "./probe-wire.ts";
+import { cookieBytes, decodeProbe, encodeProbe, type ReconnectProbe } from "./probe-wire.ts";
 import type { ProbeMessage } from "./process-messages.ts";
 
 /**
@@ -51,7 +51,7 @@ interface Meeting {
   /** The latest cookie that the member sent. Our probes echo it. */
   readonly cookie: Uint8Array;
   readonly endsAt: Millis;
-  readonly halves: Partial<Record<Probe["kind"], Uint8Array>>;
+  readonly halves: Partial<Record<ReconnectProbe["kind"], Uint8Array>>;
 }
 
 /** The result of a probe that proved the member's presence. */
@@ -193,7 +193,12 @@ export class Reunion {
     return this.#deps.isMember(this.#identity.key) && !this.#deps.isFenced();
   }
 
-  #meet(now: Millis, peer: PeerKey, way: Way, { kind, shortId, cookie, echo, content }: Probe): Heard | undefined {
+  #meet(
+    now: Millis,
+    peer: PeerKey,
+    way: Way,
+    { kind, shortId, cookie, echo, content }: ReconnectProbe,
+  ): Heard | undefined {
     const isRecent = [now, now - cookiePeriodMs].some((at) => bytesEqual(echo, this.#cookie(at, peer, way.endpoint)));
     if (!isRecent) return undefined;
     const before = this.#meetings.get(peer);
@@ -218,7 +223,7 @@ export class Reunion {
       : undefined;
   }
 
-  #send(now: Millis, contact: Contact, way: Way, probe: Pick<Probe, "kind" | "echo" | "content">): void {
+  #send(now: Millis, contact: Contact, way: Way, probe: Pick<ReconnectProbe, "kind" | "echo" | "content">): void {
     if (this.#shortId === 0) return;
     const cookie = this.#cookie(now, contact.peer, way.endpoint);
     const datagram = encodeProbe(this.#deps.crypto, contact.sending, { ...probe, shortId: this.#shortId, cookie });

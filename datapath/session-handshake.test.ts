@@ -1,7 +1,7 @@
 /** One peer's handshake: crossing inits, repeated and old ones, back-off. */
 import { describe, expect, it } from "vitest";
 import { seededRandom } from "../base/random.ts";
-import { identityOf } from "../crypto/identity.ts";
+import { deriveIdentity } from "../crypto/identity.ts";
 import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import { type HandshakeStep, initAttemptsMax, initBackoffMs, SessionHandshake } from "./session-handshake.ts";
 import type { DataSuite } from "./suite.ts";
@@ -9,7 +9,7 @@ import { decode } from "./wire.ts";
 
 const meshId = new Uint8Array(16).fill(7);
 const identities = [1, 2]
-  .map((fill) => identityOf(standInCrypto, new Uint8Array(32).fill(fill)))
+  .map((fill) => deriveIdentity(standInCrypto, new Uint8Array(32).fill(fill)))
   .toSorted((a, b) => (a.key < b.key ? -1 : 1));
 
 function pair(): [SessionHandshake, SessionHandshake] {

@@ -3,7 +3,7 @@
  * commands. Pure; O(peers) for a change of the overlay.
  *
  * After a restart the process still forwards by the tables of the earlier router, while the new router's topology is
- * incomplete. So for `settleMs` these *inherited* tables are kept and only extended: the old and new lists of next hops
+ * incomplete. So for `inheritedTablesMs` these *inherited* tables are kept and only extended: the old and new lists of next hops
  * are merged, for unicast and for floods, and nothing is removed. If a flood then arrives twice, the receiver drops the
  * duplicate. A host does not stop relaying within that time either, because its peers learn of such a change only from
  * new sessions.
@@ -16,7 +16,7 @@ import type { FloodEntry, PeerEntry, ToProcess } from "./process-messages.ts";
  * How long an earlier router's tables are kept beside ours. It equals the default time that the mesh allows a router
  * for a restart.
  */
-export const settleMs = 120_000;
+export const inheritedTablesMs = 120_000;
 /** The most alternative hops to one peer that are sent to the process. */
 export const peerHopsMax = 8;
 /** The maximum number of entries in one message to the datapath process, so that a line stays below about 64 KiB. */

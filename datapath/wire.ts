@@ -9,7 +9,7 @@ import * as v from "valibot";
 import { decodeSafely } from "../base/bytes.ts";
 import { failed, type Result } from "../base/error.ts";
 import { weave_session as wire } from "../base/generated/datapath.js";
-import { bytesOf, bytesUpTo, caseOf, encodeAs, listOf, numberIn, readCase } from "../base/wire-fields.ts";
+import { bytesField, bytesUpTo, caseOf, encodeAs, listField, numberIn, readCase } from "../base/wire-fields.ts";
 import { kemCiphertextBytes, kemPublicKeyBytes } from "../crypto/crypto.ts";
 
 export const sessionMessageBytesMax = 2048;
@@ -22,19 +22,19 @@ const sequenceMax = 2 ** 52;
 // wire.proto explains the fields.
 const index = numberIn(1, 0xffff_ffff);
 const suite = v.pipe(v.string(), v.maxLength(suiteNameMax));
-const suites = listOf(suite, suitesMax);
+const suites = listField(suite, suitesMax);
 // The protobuf decoder returns a `Long` object for a 64-bit field, so the schema converts it to a number.
 const sequenceFrom = (least: number) => v.pipe(v.unknown(), v.transform(Number), numberIn(least, sequenceMax));
-const common = { index, sequence: sequenceFrom(1), ephemeral: bytesOf(32), settings: bytesUpTo(settingsBytesMax) };
+const common = { index, sequence: sequenceFrom(1), ephemeral: bytesField(32), settings: bytesUpTo(settingsBytesMax) };
 
 const messages = {
   init: v.pipe(
-    v.object({ ...common, kem: bytesOf(kemPublicKeyBytes), suites, meshId: bytesOf(0, 16) }),
+    v.object({ ...common, kem: bytesField(kemPublicKeyBytes), suites, meshId: bytesField(0, 16) }),
     v.check((init) => init.suites.length > 0),
     v.transform((init) => ({ kind: "init", init }) as const),
   ),
   reply: v.pipe(
-    v.object({ ...common, initIndex: index, kem: bytesOf(kemCiphertextBytes), suite: v.pipe(suite, v.nonEmpty()) }),
+    v.object({ ...common, initIndex: index, kem: bytesField(kemCiphertextBytes), suite: v.pipe(suite, v.nonEmpty()) }),
     v.transform(({ initIndex, ...reply }) => ({ kind: "reply", initIndex, reply }) as const),
   ),
   refusal: caseOf("refusal", {

@@ -21,10 +21,10 @@ import type { Kernel } from "../host/kernel/state.ts";
 import type { AntiSpoofing } from "../host/spoofing/spoof.ts";
 import type { Task } from "../host/system/periodic.ts";
 import type { AddressUsers } from "../ipam-crdt/address-users.ts";
-import type { IpamRequest, IpamStatus, Ownership, ReplyOf } from "../ipam-crdt/ipam-types.ts";
+import type { IpamRequest, IpamStatus, ReplyOf, RoutedOwnership } from "../ipam-crdt/ipam-types.ts";
 import type { MembersStatus } from "../mesh/members/members-types.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
-import type { PeerView } from "../mesh/mesh-types.ts";
+import type { MeshPeerView } from "../mesh/mesh-types.ts";
 import type { SharingDeps } from "./shared-value.ts";
 
 /** A part of the router. The router calls each method on all features, in the order of `router/features.ts`. */
@@ -180,12 +180,12 @@ export interface MeshContext extends SharingDeps {
    */
   readonly awaitRing: (signal: AbortSignal | undefined) => Promise<unknown>;
   /** The address blocks of each host; undefined unless the mesh is routed. */
-  readonly ownership: () => Ownership | undefined;
+  readonly ownership: () => RoutedOwnership | undefined;
   /** Which hosts may use which addresses; undefined without a ring. */
   readonly addressUsers: () => AddressUsers | undefined;
 
   /** Returns the hosts in the topology, including this host. */
-  readonly peers: () => ReadonlyMap<PeerKey, PeerView> | undefined;
+  readonly peers: () => ReadonlyMap<PeerKey, MeshPeerView> | undefined;
   /** Returns the reachable hosts. The set keeps its identity until the topology changes. */
   readonly present: () => ReadonlySet<PeerKey>;
   /**

@@ -75,7 +75,7 @@ function readScope(text: string): Scope {
 }
 
 /** Returns a parsed value without its envelope, or undefined if this release is too old for it. */
-export function contentOf(json: unknown): unknown {
+export function unwrapContent(json: unknown): unknown {
   const requirement = requirementIn(json);
   if (requirement === undefined) return json;
   const { [field]: _envelope, ...content } = json as Readonly<Record<string, unknown>>;

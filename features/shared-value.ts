@@ -12,9 +12,9 @@ import { derived, type Input, Revision } from "../base/input.ts";
 import { jsonIn } from "../base/json/values.ts";
 import { getOrCreate } from "../base/maps.ts";
 import type { RestrictionKind } from "../base/restriction-kinds.ts";
-import type { Named, SharedValuesView } from "../gossip/shared-values.ts";
+import type { NameAndValue, SharedValuesView } from "../gossip/shared-values.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
-import { contentOf, type Scope } from "./requirement.ts";
+import { type Scope, unwrapContent } from "./requirement.ts";
 
 interface Declaration<Name, Value> {
   /**
@@ -106,14 +106,16 @@ export class SharedValue<const Name extends string, Value> {
    */
   read(bytes: Uint8Array | undefined): Value | undefined {
     if (bytes === undefined || this.#read.has(bytes)) return bytes && this.#read.get(bytes);
-    const { success, output } = v.safeParse(this.declaration.schema, contentOf(jsonIn(bytes)), { abortEarly: true });
+    const { success, output } = v.safeParse(this.declaration.schema, unwrapContent(jsonIn(bytes)), {
+      abortEarly: true,
+    });
     if (!success) ignoreError("invalid-shared-value-is-left-out");
     this.#read.set(bytes, success ? output : undefined);
     return this.#read.get(bytes);
   }
 
   /** Returns the declaration's `itemsOf` for a change to the `stored` values of its author. */
-  itemsIn(change: Named, stored: readonly Named[]): number {
+  itemsIn(change: NameAndValue, stored: readonly NameAndValue[]): number {
     if (this.declaration.itemsOf === undefined) return 0;
     const before = stored.find(({ name }) => name === change.name);
     const others = stored

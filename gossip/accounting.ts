@@ -7,7 +7,7 @@ import type { PeerKey } from "../base/host-id.ts";
 import type { Millis } from "../base/time.ts";
 import { Budgets, rates, signatureCost } from "./budgets.ts";
 import type { Screened } from "./gossip-types.ts";
-import type { Outbox } from "./outbox.ts";
+import type { GossipOutbox } from "./outbox.ts";
 import type { Unicast } from "./wire.ts";
 
 /** The cost of skipping a record without decoding it. */
@@ -24,12 +24,12 @@ const unicastCostMin = 2 * signatureCost;
 
 export class Accounting {
   readonly #self: PeerKey;
-  readonly #outbox: Outbox;
+  readonly #outbox: GossipOutbox;
   readonly #unverified = new Budgets<PeerKey | "all">();
   /** Keyed by `unicastKeyOf`. */
   readonly #unicasts = new Budgets<string>();
 
-  constructor(self: PeerKey, outbox: Outbox) {
+  constructor(self: PeerKey, outbox: GossipOutbox) {
     this.#self = self;
     this.#outbox = outbox;
   }

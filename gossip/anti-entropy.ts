@@ -34,8 +34,8 @@ import { Budgets, rates, signatureCost } from "./budgets.ts";
 import type { StateChannel } from "./channel.ts";
 import { digestHash } from "./channel.ts";
 import type { Relay } from "./relay.ts";
-import type { Neighbour } from "./sender.ts";
-import type { ChannelHash, Exchange } from "./wire.ts";
+import type { GossipNeighbour } from "./sender.ts";
+import type { ChannelHash, GossipExchange } from "./wire.ts";
 
 export const roundsMax = 4;
 /** Delay before a postponed exchange is retried, with jitter. */
@@ -74,9 +74,9 @@ const agreementMs: Millis = 600_000;
 /** A summary with more channels takes about as long to decode as a signature to check, and its sender pays for that. */
 const freeChannelsMax = 8;
 
-type Summary = Extract<Exchange, { kind: "summary" }>;
-type Digest = Extract<Exchange, { kind: "digest" }>;
-type Difference = Extract<Exchange, { kind: "difference" }>;
+type Summary = Extract<GossipExchange, { kind: "summary" }>;
+type Digest = Extract<GossipExchange, { kind: "digest" }>;
+type Difference = Extract<GossipExchange, { kind: "difference" }>;
 
 /** A pseudo channel name in a summary. Its hash covers the hashes of all channels. */
 const allChannels = "all";
@@ -85,7 +85,7 @@ export class AntiEntropy {
   readonly #relay: Relay;
   readonly #channels: ReadonlyMap<string, StateChannel>;
   /** The neighbours for which the exchange of at least one channel was postponed. */
-  readonly #dirty = new Set<Neighbour>();
+  readonly #dirty = new Set<GossipNeighbour>();
   /**
    * By neighbour and channel. A tiny digest can ask for a whole state, and the connection reports its backlog too late
    * to stop a burst of them. A reconnection does not refill this budget.
@@ -128,7 +128,7 @@ export class AntiEntropy {
    * Starts the first exchange with a new neighbour. Only the peer with the lower key begins at once, or both states
    * would be sent twice. The other peer begins after `greetingMs` if nothing has happened by then.
    */
-  neighbourUp(now: Millis, neighbour: Neighbour): void {
+  neighbourUp(now: Millis, neighbour: GossipNeighbour): void {
     if (this.#roundAt === never) this.#roundAt = now + this.#jittered(this.#relay.limits.intervalMs);
     if (this.#relay.self < neighbour.peer) {
       this.#begin(neighbour, this.#hashes());
@@ -138,14 +138,14 @@ export class AntiEntropy {
     this.#retryLater(neighbour, now + greetingMs);
   }
 
-  neighbourDown(neighbour: Neighbour): void {
+  neighbourDown(neighbour: GossipNeighbour): void {
     this.#dirty.delete(neighbour);
     for (const channel of this.#channels.values()) channel.answered(neighbour.peer);
     if (this.#relay.sender.neighbours.size === 0) this.#roundAt = never;
   }
 
   /** A slow neighbour accepts messages again. The deltas that it missed were dropped, so start an exchange. */
-  drained(now: Millis, neighbour: Neighbour): void {
+  drained(now: Millis, neighbour: GossipNeighbour): void {
     const missed = [...neighbour.dirty];
     neighbour.dirty.clear();
     for (const name of missed) {
@@ -154,7 +154,7 @@ export class AntiEntropy {
     }
   }
 
-  receiveSummary(now: Millis, neighbour: Neighbour, summary: Summary): void {
+  receiveSummary(now: Millis, neighbour: GossipNeighbour, summary: Summary): void {
     if (summary.channels.length > freeChannelsMax)
       this.#relay.accounting.chargeNeighbour(neighbour.peer, signatureCost);
     if (!summary.answer && !this.#mayQuestion(now, neighbour)) return;
@@ -191,7 +191,7 @@ export class AntiEntropy {
       else this.#ask(now, neighbour, channel, channel.state.digest(), 1);
   }
 
-  #receiveWhole(now: Millis, neighbour: Neighbour, theirs: ChannelHash, isAnswer: boolean): void {
+  #receiveWhole(now: Millis, neighbour: GossipNeighbour, theirs: ChannelHash, isAnswer: boolean): void {
     if (theirs.hash !== this.#hashOfAll().hash) {
       if (!isAnswer) this.#begin(neighbour, this.#hashes());
       return;
@@ -202,7 +202,7 @@ export class AntiEntropy {
     if (!isAnswer) this.#relay.sender.sendExchange(neighbour, { kind: "summary", channels: [theirs], answer: true });
   }
 
-  receiveDigest(now: Millis, neighbour: Neighbour, { channel: name, digest, round }: Digest): void {
+  receiveDigest(now: Millis, neighbour: GossipNeighbour, { channel: name, digest, round }: Digest): void {
     const channel = this.#channels.get(name);
     if (!channel) {
       this.#relay.outbox.counts.unknownChannel++;
@@ -220,7 +220,7 @@ export class AntiEntropy {
     if (question) this.#ask(now, neighbour, channel, question, round + 1);
   }
 
-  receiveDifference(now: Millis, neighbour: Neighbour, { channel: name, payload, last }: Difference): void {
+  receiveDifference(now: Millis, neighbour: GossipNeighbour, { channel: name, payload, last }: Difference): void {
     const channel = this.#channels.get(name);
     if (!channel) {
       this.#relay.outbox.counts.unknownChannel++;
@@ -239,7 +239,7 @@ export class AntiEntropy {
   }
 
   /** Whether the channel's state probably differs from the neighbour's only because a broadcast is still in flight. */
-  #isOnItsWay(now: Millis, neighbour: Neighbour, channel: StateChannel): boolean {
+  #isOnItsWay(now: Millis, neighbour: GossipNeighbour, channel: StateChannel): boolean {
     const differsSince = neighbour.differsSince.get(channel.name) ?? now;
     const isMoving = now - channel.broadcastAt < calmMs;
     const patientForMs = Math.max(patienceMs, patiencePerPeerMs * this.#relay.routes.peers);
@@ -273,7 +273,7 @@ export class AntiEntropy {
   }
 
   /** Starts an exchange by sending a summary with the hashes in `channels`. */
-  #begin(neighbour: Neighbour, channels: readonly ChannelHash[]): void {
+  #begin(neighbour: GossipNeighbour, channels: readonly ChannelHash[]): void {
     neighbour.dirty.clear();
     this.#dirty.delete(neighbour);
     if (channels.length > 0) this.#relay.sender.sendExchange(neighbour, { kind: "summary", channels, answer: false });
@@ -284,7 +284,7 @@ export class AntiEntropy {
    * asked already. It is also postponed if this neighbour is slow: the neighbour would reply with a request of its own,
    * and its connection has no room for that data.
    */
-  #ask(now: Millis, neighbour: Neighbour, channel: StateChannel, digest: Uint8Array, round: number): void {
+  #ask(now: Millis, neighbour: GossipNeighbour, channel: StateChannel, digest: Uint8Array, round: number): void {
     if (this.#relay.outbox.refusesOversized(channel.name, digest)) return;
     if (neighbour.slow || !channel.mayAsk(now, neighbour.peer)) {
       this.#putOff(now, neighbour, channel);
@@ -294,7 +294,7 @@ export class AntiEntropy {
   }
 
   /** Sends the payloads that the sender of `digest` lacks. Any beyond the limit follow in another exchange. */
-  #answer(now: Millis, neighbour: Neighbour, channel: StateChannel, digest: Uint8Array): void {
+  #answer(now: Millis, neighbour: GossipNeighbour, channel: StateChannel, digest: Uint8Array): void {
     const payer = `${neighbour.peer} ${channel.name}`;
     const mustWait = neighbour.slow || this.#answers.isExceeded(now, payer);
     const payloads = mustWait ? [] : channel.state.diff(digest);
@@ -354,7 +354,7 @@ export class AntiEntropy {
     }
   }
 
-  #awake(): Neighbour[] {
+  #awake(): GossipNeighbour[] {
     return [...this.#relay.sender.neighbours.values()].filter((neighbour) => !neighbour.slow);
   }
 
@@ -374,17 +374,17 @@ export class AntiEntropy {
     this.#recheckAt = now + this.#jittered(Math.max(recheckMs, allPairsWaitMs(this.#relay.sender.neighbours.size)));
   }
 
-  #putOff(now: Millis, neighbour: Neighbour, channel: StateChannel): void {
+  #putOff(now: Millis, neighbour: GossipNeighbour, channel: StateChannel): void {
     neighbour.dirty.add(channel.name);
     this.#retryLater(neighbour, now + this.#jittered(retryMs));
   }
 
-  #retryLater(neighbour: Neighbour, at: Millis): void {
+  #retryLater(neighbour: GossipNeighbour, at: Millis): void {
     this.#dirty.add(neighbour);
     this.#retryAt = Math.min(this.#retryAt, at);
   }
 
-  #mayQuestion(now: Millis, neighbour: Neighbour): boolean {
+  #mayQuestion(now: Millis, neighbour: GossipNeighbour): boolean {
     if (neighbour.mayQuestion(now)) return true;
     this.#relay.accounting.chargeNeighbour(neighbour.peer, signatureCost);
     this.#relay.outbox.report("throttled", "warn", "gossip-throttled", { peer: neighbour.peer });

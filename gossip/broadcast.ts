@@ -15,7 +15,7 @@ import type { Millis } from "../base/time.ts";
 import type { GossipRoutes } from "./gossip-types.ts";
 import type { Relay } from "./relay.ts";
 import { SeenMessages } from "./seen-messages.ts";
-import { encodeBroadcast, encodeBroadcastFrame, type Frame, nonceBytes } from "./wire.ts";
+import { encodeBroadcast, encodeBroadcastFrame, type Frame, gossipNonceBytes } from "./wire.ts";
 
 type BroadcastFrame = Extract<Frame, { kind: "broadcast" }>;
 
@@ -35,7 +35,7 @@ export class Broadcasts {
     if (this.#relay.outbox.refusesOversized(channel, payload)) return;
     const known = channels.get(channel);
     if (known) known.published++;
-    const original = encodeBroadcast({ source: self, nonce: random.bytes(nonceBytes), channel, payload });
+    const original = encodeBroadcast({ source: self, nonce: random.bytes(gossipNonceBytes), channel, payload });
     this.#isNew(now, original);
     this.#send(now, channel, routes.broadcastHops(self), encodeBroadcastFrame(original, limits.hopsMax - 1, undefined));
   }

@@ -9,7 +9,7 @@ import { rates, signatureCost } from "./budgets.ts";
 import { Gossip } from "./gossip.ts";
 import { type GossipOutput, gossipDefaults } from "./gossip-types.ts";
 import { RecordDigest } from "./record-digest.ts";
-import { contentOf, SharedValues, valuesDomain } from "./shared-values.ts";
+import { encodeValueRecord, SharedValues, valuesDomain } from "./shared-values.ts";
 import { encodeRecords, signRecord } from "./signed-record.ts";
 import { identityOfIndex } from "./testing/neighbours.ts";
 import { signUnicast } from "./unicast.ts";
@@ -103,7 +103,7 @@ function broadcast(channel: string, payload: Uint8Array): Uint8Array {
 }
 
 function shared(author: Identity, version: number, text: string | undefined, name = "v"): Uint8Array {
-  const content = contentOf({
+  const content = encodeValueRecord({
     name: name.startsWith("policy/") ? name : `${author.key}/${name}`,
     value: text === undefined ? undefined : utf8Encode(text),
   });

@@ -23,9 +23,9 @@ import type {
   GossipRoutes,
   GossipStatus,
 } from "./gossip-types.ts";
-import { Outbox } from "./outbox.ts";
+import { GossipOutbox } from "./outbox.ts";
 import type { Relay } from "./relay.ts";
-import { Neighbour, Sender } from "./sender.ts";
+import { GossipNeighbour, GossipSender } from "./sender.ts";
 import { Unicasts } from "./unicast.ts";
 import { decodeFrame, type Frame } from "./wire.ts";
 
@@ -33,8 +33,8 @@ const noRoutes: GossipRoutes = { peers: 0, nextHop: () => undefined, broadcastHo
 
 export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> {
   readonly #channels: ReadonlyMap<string, Channel>;
-  readonly #outbox = new Outbox();
-  readonly #sender: Sender;
+  readonly #outbox = new GossipOutbox();
+  readonly #sender: GossipSender;
   readonly #relay: Relay;
   readonly #broadcasts: Broadcasts;
   readonly #unicasts: Unicasts;
@@ -42,9 +42,9 @@ export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> 
 
   constructor(deps: GossipDeps, options: GossipOptions) {
     const { identity, limits } = options;
-    this.#channels = channelsOf(deps, options);
+    this.#channels = createChannels(deps, options);
     const stateChannels = new Map([...this.#channels].filter((entry) => hasState(entry)));
-    this.#sender = new Sender(this.#outbox, limits);
+    this.#sender = new GossipSender(this.#outbox, limits);
     const accounting = new Accounting(identity.key, this.#outbox);
     const parts = { accounting, channels: this.#channels, sender: this.#sender, outbox: this.#outbox };
     this.#relay = { ...deps, ...parts, identity, self: identity.key, limits, routes: noRoutes };
@@ -109,7 +109,7 @@ export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> 
 
   #neighbourUp(now: Millis, peer: PeerKey): void {
     this.#neighbourDown(peer);
-    const neighbour = new Neighbour(peer, now);
+    const neighbour = new GossipNeighbour(peer, now);
     this.#sender.neighbours.set(peer, neighbour);
     this.#antiEntropy.neighbourUp(now, neighbour);
   }
@@ -143,7 +143,7 @@ export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> 
     this.#receiveFrame(now, neighbour, decoded.value);
   }
 
-  #receiveFrame(now: Millis, neighbour: Neighbour, frame: Frame): void {
+  #receiveFrame(now: Millis, neighbour: GossipNeighbour, frame: Frame): void {
     switch (frame.kind) {
       case "broadcast":
         this.#broadcasts.receive(now, neighbour.peer, frame);
@@ -166,7 +166,7 @@ export class Gossip implements Machine<GossipInput, GossipOutput, GossipStatus> 
   }
 }
 
-function channelsOf(
+function createChannels(
   { crypto, channels }: GossipDeps,
   { unicastChannels }: GossipOptions,
 ): ReadonlyMap<string, Channel> {

@@ -15,7 +15,7 @@
 import { event } from "../base/machine.ts";
 import { type GossipOutput, noGossipCounts, payloadBytesMax } from "./gossip-types.ts";
 
-export class Outbox {
+export class GossipOutbox {
   readonly counts = { ...noGossipCounts };
   #outputs: GossipOutput[] = [];
 
@@ -24,7 +24,7 @@ export class Outbox {
   }
 
   /** Counts a failure, and outputs its event. */
-  report(count: keyof Outbox["counts"], ...[level, name, facts]: Parameters<typeof event>): void {
+  report(count: keyof GossipOutbox["counts"], ...[level, name, facts]: Parameters<typeof event>): void {
     this.counts[count]++;
     this.push(event(level, name, facts));
   }

@@ -10,7 +10,7 @@ export interface RefusedRecord {
   readonly author: PeerKey | undefined;
 }
 
-export class Changes<R extends Pick<Envelope, "id" | "bytes">> {
+export class RecordChangeLog<R extends Pick<Envelope, "id" | "bytes">> {
   readonly refused: RefusedRecord[] = [];
   /** The number of refused records whose signature was wrong. */
   forged = 0;

@@ -12,18 +12,18 @@
 import { partitionPoint } from "../base/lists.ts";
 import type { Envelope } from "./signed-record.ts";
 
-export interface Size {
+export interface RecordSetSize {
   readonly records: number;
   /** Total size of the signed records. */
   readonly bytes: number;
 }
 
-export interface Limit extends Size {
+export interface RecordLimit extends RecordSetSize {
   /** Records of one group count towards the same limit. */
   readonly group: string;
 }
 
-export interface TotalLimit extends Size {
+export interface TotalLimit extends RecordSetSize {
   /** A protected group counts towards the total limit, but never loses a record because of that limit. */
   isProtected(group: string): boolean;
 }
@@ -31,7 +31,7 @@ export interface TotalLimit extends Size {
 export type Aged = Pick<Envelope, "epoch" | "version" | "id" | "bytes">;
 
 /** Returns a positive number if `a` is newer than `b`. Records of equal epoch and version are ordered by id. */
-export function compareRecords(a: Aged, b: Aged): number {
+export function compareSignedRecords(a: Aged, b: Aged): number {
   const age = a.epoch - b.epoch || a.version - b.version;
   if (age !== 0) return age;
   if (a.id === b.id) return 0;
@@ -49,14 +49,14 @@ interface Group<R> {
 const unlimited: TotalLimit = { records: 1, bytes: Number.POSITIVE_INFINITY, isProtected: () => true };
 
 export class RecordLimits<R extends Aged> {
-  readonly #limitOf: (record: R) => Limit;
+  readonly #limitOf: (record: R) => RecordLimit;
   readonly #total: TotalLimit;
   /** The minimum weight of a record, in bytes. With it, one sum of weights limits both the count and the bytes. */
   readonly #weightMin: number;
   readonly #groups = new Map<string, Group<R>>();
   #weight = 0;
 
-  constructor(limitOf: (record: R) => Limit, total?: TotalLimit) {
+  constructor(limitOf: (record: R) => RecordLimit, total?: TotalLimit) {
     this.#limitOf = limitOf;
     this.#total = total ?? unlimited;
     this.#weightMin = total ? Math.ceil(total.bytes / total.records) : 0;
@@ -70,7 +70,7 @@ export class RecordLimits<R extends Aged> {
     let bytes = group.bytes + record.bytes.length;
     while (left + 1 > limit.records || bytes > limit.bytes) {
       const oldest = group.records[--left];
-      if (oldest === undefined || compareRecords(oldest, record) > 0) return false;
+      if (oldest === undefined || compareSignedRecords(oldest, record) > 0) return false;
       bytes -= oldest.bytes.length;
     }
     let lacking = this.#weight + this.#weightOf(record.bytes.length) - this.#total.bytes;
@@ -88,7 +88,7 @@ export class RecordLimits<R extends Aged> {
    * record. `isProtected` says that all hosts protect the group from the total limit. If it is false, the record must
    * also fit within the total limit, by evicting only records of larger groups.
    */
-  mayGrow(limit: Limit, bytes: number, replaced: R | undefined, isProtected: boolean): boolean {
+  mayGrow(limit: RecordLimit, bytes: number, replaced: R | undefined, isProtected: boolean): boolean {
     if (replaced !== undefined && bytes <= replaced.bytes.length) return true;
     const group = this.#groupOf(limit.group);
     if (replaced === undefined && group.records.length >= limit.records) return false;
@@ -98,7 +98,7 @@ export class RecordLimits<R extends Aged> {
     return this.#canFree(this.#weight + more - this.#total.bytes, { name: group.name, weight: group.weight + more });
   }
 
-  usage(name: string): Size {
+  usage(name: string): RecordSetSize {
     const { records, bytes } = this.#groupOf(name);
     return { records: records.length, bytes };
   }
@@ -194,5 +194,5 @@ function isLarger(a: Weighed, b: Weighed): boolean {
 
 /** The index of the first record that is not newer than `record`. */
 function placeIn(records: readonly Aged[], record: Aged): number {
-  return partitionPoint(records, (listed) => compareRecords(listed, record) > 0);
+  return partitionPoint(records, (listed) => compareSignedRecords(listed, record) > 0);
 }

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { ok } from "../base/error.ts";
 import { seededRandom } from "../base/random.ts";
-import { type Identity, identityOf } from "../crypto/identity.ts";
+import { deriveIdentity, type Identity } from "../crypto/identity.ts";
 import { realCrypto } from "../crypto/primitives.ts";
 import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import { rates } from "./budgets.ts";
@@ -18,7 +18,7 @@ const crypto: typeof realCrypto = {
   verify: (key, message, signature) => standInCrypto.verify(key, realCrypto.sha256(message), signature),
 };
 const random = seededRandom(1);
-const newIdentity = () => identityOf(crypto, random.bytes(32));
+const newIdentity = () => deriveIdentity(crypto, random.bytes(32));
 const [self, honest, hostile] = [newIdentity(), newIdentity(), newIdentity()];
 const domain = { kind: "test", context: new Uint8Array(0) };
 const large = 131_072;

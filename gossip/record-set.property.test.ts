@@ -4,12 +4,12 @@ import { expect, test } from "vitest";
 import { failed, ok } from "../base/error.ts";
 import type { DurableState } from "../base/machine.ts";
 import { seededRandom } from "../base/random.ts";
-import { identityOf } from "../crypto/identity.ts";
+import { deriveIdentity } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { type RecordChanges, type RecordKind, RecordSet } from "./record-set.ts";
 import { encodeRecords, signRecord } from "./signed-record.ts";
 
-const identities = [1, 2, 3].map((seed) => identityOf(crypto, seededRandom(seed).bytes(32)));
+const identities = [1, 2, 3].map((seed) => deriveIdentity(crypto, seededRandom(seed).bytes(32)));
 const founder = identities[0]!.key;
 
 /** An author's claim to a range, which a covering claim replaces; or a seat that it gives to another author. */

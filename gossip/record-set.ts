@@ -28,9 +28,9 @@ import type { Identity } from "../crypto/identity.ts";
 import { Budgets, type Rate, signatureCost } from "./budgets.ts";
 import { type DecodeCache, noDecodeCache } from "./decode-cache.ts";
 import type { ChannelState, Screened } from "./gossip-types.ts";
-import { Changes, type RefusedRecord } from "./record-changes.ts";
+import { RecordChangeLog, type RefusedRecord } from "./record-changes.ts";
 import { digestEntry, RecordDigest } from "./record-digest.ts";
-import { compareRecords, type Limit, RecordLimits, type TotalLimit } from "./record-limits.ts";
+import { compareSignedRecords, type RecordLimit, RecordLimits, type TotalLimit } from "./record-limits.ts";
 import {
   authorOf,
   compareAge,
@@ -86,7 +86,7 @@ export interface RecordKind<T> {
    * Returns the group and the limit towards which the record counts. If the group of a record in the set changes,
    * call `reviewAuthors`. Authors that do not trust each other must not share a group.
    */
-  limit(record: SignedRecord<T>): Limit;
+  limit(record: SignedRecord<T>): RecordLimit;
   readonly total?: TotalLimit;
   /** Returns the author's budget, or undefined if it is exempt. Budgets need a call of `setTime` every few seconds. */
   rateOf?(author: PeerKey): Rate | undefined;
@@ -201,12 +201,12 @@ export class RecordSet<T> {
       refine: (message) => this.#digest.questionFor(message),
       screen: (payload) => this.#screen(payload),
     };
-    const changes = new Changes<SignedRecord<T>>(kind.name);
+    const changes = new RecordChangeLog<SignedRecord<T>>(kind.name);
     const stored = deps.durable
       .keys(`${kind.name}/`)
       .flatMap((key) => this.#read(deps.durable.get(key) ?? nothing, changes) ?? []);
     // Add the newest records first, so that no record has to replace another.
-    for (const record of stored.toSorted((a, b) => compareRecords(b, a)))
+    for (const record of stored.toSorted((a, b) => compareSignedRecords(b, a)))
       if (this.#wouldEnter(record) && this.#isSound(record, changes)) this.#enter(record, changes);
     this.#unixMs = 0;
   }
@@ -268,7 +268,7 @@ export class RecordSet<T> {
    * Whether all hosts would keep a record with this key and content, without evicting another record of its group.
    * `isProtected` says whether all hosts protect the group from the total limit.
    */
-  hasRoomFor(limit: Limit, key: string, content: Uint8Array, isProtected: boolean): boolean {
+  hasRoomFor(limit: RecordLimit, key: string, content: Uint8Array, isProtected: boolean): boolean {
     return this.#limits.mayGrow(limit, envelopeBytes + content.length, this.at(key)[0], isProtected);
   }
 
@@ -285,7 +285,7 @@ export class RecordSet<T> {
 
   /** Verifies and adds the records of a payload that gossip delivered. */
   merge(payload: Uint8Array): RecordChanges<T> {
-    const changes = new Changes<SignedRecord<T>>(this.#kind.name);
+    const changes = new RecordChangeLog<SignedRecord<T>>(this.#kind.name);
     const received = decodeRecords(payload);
     if (received === undefined) this.#refuse(changes, "payload", undefined);
     for (const bytes of received ?? []) if (changes.forged < forgedPerPayloadMax) this.#mergeOne(bytes, changes);
@@ -298,7 +298,7 @@ export class RecordSet<T> {
    * Call this whenever the kind's `mayWrite` or `limit` may answer differently.
    */
   reviewAuthors(): RecordChanges<T> {
-    const changes = new Changes<SignedRecord<T>>(this.#kind.name);
+    const changes = new RecordChangeLog<SignedRecord<T>>(this.#kind.name);
     for (const record of this.records()) {
       // A record whose limit group has changed enters again below, if its new group has room.
       if (this.#mayWrite(record) && this.#mayContain(record) && this.#limits.isInItsGroup(record)) continue;
@@ -320,7 +320,7 @@ export class RecordSet<T> {
     const [newest] = this.at(key);
     const epoch = order.epoch ?? newest?.epoch ?? 0;
     const version = order.version ?? (newest?.epoch === epoch ? newest.version : 0) + 1;
-    const changes = new Changes<SignedRecord<T>>(this.#kind.name);
+    const changes = new RecordChangeLog<SignedRecord<T>>(this.#kind.name);
     if (version > versionMax) return changes.finished();
     const { bytes } = signRecord(crypto, identity, this.#domain, { epoch, version, content });
     const record = this.#read(bytes, changes);
@@ -387,7 +387,7 @@ export class RecordSet<T> {
     return !read?.ok || !isExempt(read.value);
   }
 
-  #mergeOne(bytes: Uint8Array, changes: Changes<SignedRecord<T>>): void {
+  #mergeOne(bytes: Uint8Array, changes: RecordChangeLog<SignedRecord<T>>): void {
     const id = recordId(this.#deps.crypto, bytes);
     const screened = this.#screened.get(id);
     this.#screened.delete(id);
@@ -404,7 +404,7 @@ export class RecordSet<T> {
   }
 
   /** Adds the waiting records whose authors may write by now. Repeats, as an added record may authorise others. */
-  #mergeWaiting(changes: Changes<SignedRecord<T>>, isDue: boolean = changes.takeProgress()): void {
+  #mergeWaiting(changes: RecordChangeLog<SignedRecord<T>>, isDue: boolean = changes.takeProgress()): void {
     for (let due = isDue; due; due = changes.takeProgress())
       for (const record of Array.from(this.#waiting.values())) {
         if (!this.#mayWrite(record)) continue;
@@ -427,7 +427,7 @@ export class RecordSet<T> {
     return version > latestMs || epoch > latestMs / 1_000;
   }
 
-  #read(bytes: Uint8Array, changes: Changes<SignedRecord<T>>): SignedRecord<T> | undefined {
+  #read(bytes: Uint8Array, changes: RecordChangeLog<SignedRecord<T>>): SignedRecord<T> | undefined {
     const decoded = this.#decodeCached(bytes);
     if (decoded === undefined) {
       this.#refuse(changes, "size", undefined);
@@ -469,7 +469,7 @@ export class RecordSet<T> {
     }
   }
 
-  #verifyAndEnter(record: SignedRecord<T>, changes: Changes<SignedRecord<T>>): void {
+  #verifyAndEnter(record: SignedRecord<T>, changes: RecordChangeLog<SignedRecord<T>>): void {
     if (!this.#verify(record)) {
       changes.forged++;
       this.#refuse(changes, "signature", record.author);
@@ -477,7 +477,7 @@ export class RecordSet<T> {
     else if (this.#isSound(record, changes)) this.#enter(record, changes);
   }
 
-  #isSound(record: SignedRecord<T>, changes: Changes<SignedRecord<T>>): boolean {
+  #isSound(record: SignedRecord<T>, changes: RecordChangeLog<SignedRecord<T>>): boolean {
     try {
       if (this.#kind.isSound?.(record) !== false) return true;
     } catch {
@@ -488,7 +488,7 @@ export class RecordSet<T> {
     return false;
   }
 
-  #refuse(changes: Changes<SignedRecord<T>>, reason: string, author: PeerKey | undefined): void {
+  #refuse(changes: RecordChangeLog<SignedRecord<T>>, reason: string, author: PeerKey | undefined): void {
     this.#refused++;
     changes.refused.push({ reason, author });
   }
@@ -508,7 +508,8 @@ export class RecordSet<T> {
     if (first !== undefined) {
       const age = compareAge(record, first);
       if (age < 0) return true;
-      if (age === 0 && known.length >= this.#kind.rivalsMax && compareRecords(record, oldestOf(known)) < 0) return true;
+      if (age === 0 && known.length >= this.#kind.rivalsMax && compareSignedRecords(record, oldestOf(known)) < 0)
+        return true;
     }
     const { covering } = this.#kind;
     for (const key of covering?.coveringKeys(record, this) ?? [])
@@ -517,7 +518,7 @@ export class RecordSet<T> {
     return false;
   }
 
-  #enter(record: SignedRecord<T>, changes: Changes<SignedRecord<T>>): void {
+  #enter(record: SignedRecord<T>, changes: RecordChangeLog<SignedRecord<T>>): void {
     const { rivalsMax } = this.#kind;
     for (const existing of this.at(record.key)) if (compareAge(record, existing) > 0) this.#remove(existing, changes);
     for (const existing of this.#coveredBy(record)) this.#remove(existing, changes);
@@ -528,7 +529,7 @@ export class RecordSet<T> {
   }
 
   /** Evicts records until the group of `record` and the whole set are within their limits. */
-  #evictExcess(record: SignedRecord<T>, changes: Changes<SignedRecord<T>>): void {
+  #evictExcess(record: SignedRecord<T>, changes: RecordChangeLog<SignedRecord<T>>): void {
     for (let next = this.#limits.excess(record); next !== undefined; next = this.#limits.excess(record))
       this.#remove(next, changes);
   }
@@ -544,10 +545,10 @@ export class RecordSet<T> {
     );
   }
 
-  #add(record: SignedRecord<T>, changes: Changes<SignedRecord<T>>): void {
+  #add(record: SignedRecord<T>, changes: RecordChangeLog<SignedRecord<T>>): void {
     this.#ids.add(record.id);
     this.#signatures.delete(record);
-    this.#byKey.set(record.key, [...this.at(record.key), record].toSorted(compareRecords));
+    this.#byKey.set(record.key, [...this.at(record.key), record].toSorted(compareSignedRecords));
     this.#digest.add(record);
     this.#limits.add(record);
     const name = this.#kind.covering?.groupOf(record);
@@ -560,7 +561,7 @@ export class RecordSet<T> {
     changes.add(record);
   }
 
-  #remove(record: SignedRecord<T>, changes: Changes<SignedRecord<T>>): void {
+  #remove(record: SignedRecord<T>, changes: RecordChangeLog<SignedRecord<T>>): void {
     this.#ids.delete(record.id);
     const left = this.at(record.key).filter((existing) => existing !== record);
     if (left.length > 0) this.#byKey.set(record.key, left);

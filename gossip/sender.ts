@@ -15,8 +15,8 @@ import { event } from "../base/machine.ts";
 import { Pacing } from "../base/pacing.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { GossipLimits, GossipNeighbourStatus } from "./gossip-types.ts";
-import type { Outbox } from "./outbox.ts";
-import { type Exchange, encodeExchange } from "./wire.ts";
+import type { GossipOutbox } from "./outbox.ts";
+import { encodeExchange, type GossipExchange } from "./wire.ts";
 
 /** The time between two writes of deltas. */
 export const relayPacing = { leastMs: 10, mostMs: 200, mostPerPeerMs: 0.5 };
@@ -27,7 +27,7 @@ const heldBytesMax = 262_144;
 export const questionBurst = 40;
 export const questionsPerSecond = 20;
 
-export class Neighbour {
+export class GossipNeighbour {
   readonly peer: PeerKey;
   backlogBytes = 0;
   slow = false;
@@ -71,18 +71,18 @@ interface Delta {
   readonly frame: Uint8Array;
 }
 
-export class Sender {
-  readonly neighbours = new Map<PeerKey, Neighbour>();
+export class GossipSender {
+  readonly neighbours = new Map<PeerKey, GossipNeighbour>();
   readonly #pacing = new Pacing(relayPacing);
   /** The deltas that wait for the next batch. */
   #held: Delta[] = [];
   #heldBytes = 0;
   /** When the last batch was sent. Further deltas that arrive with this same timestamp are sent without delay. */
   #momentAt: Millis = never;
-  readonly #outbox: Outbox;
+  readonly #outbox: GossipOutbox;
   readonly #limits: GossipLimits;
 
-  constructor(outbox: Outbox, limits: GossipLimits) {
+  constructor(outbox: GossipOutbox, limits: GossipLimits) {
     this.#outbox = outbox;
     this.#limits = limits;
   }
@@ -126,19 +126,19 @@ export class Sender {
     if (hasState) neighbour.dirty.add(channel);
   }
 
-  sendUnicast(neighbour: Neighbour, frame: Uint8Array): void {
+  sendUnicast(neighbour: GossipNeighbour, frame: Uint8Array): void {
     const { peer, backlogBytes } = neighbour;
     if (backlogBytes <= this.#limits.backlogUnicastBytesMax) this.#send(neighbour, frame);
     else this.#outbox.report("unicastsDropped", "warn", "gossip-unicast-dropped", { peer, backlogBytes });
   }
 
   /** Sends a message of an anti-entropy exchange, whatever the backlog. The caller must check `neighbour.slow`. */
-  sendExchange(neighbour: Neighbour, exchange: Exchange): void {
+  sendExchange(neighbour: GossipNeighbour, exchange: GossipExchange): void {
     this.#send(neighbour, encodeExchange(exchange));
   }
 
   /** Records how many bytes are queued on the neighbour's connection. Returns true if it has stopped being slow. */
-  backlog(neighbour: Neighbour, bytes: number): boolean {
+  backlog(neighbour: GossipNeighbour, bytes: number): boolean {
     const { peer } = neighbour;
     neighbour.backlogBytes = bytes;
     if (!neighbour.slow && bytes > this.#limits.backlogBytesMax) {
@@ -152,7 +152,7 @@ export class Sender {
     return false;
   }
 
-  #send(neighbour: Neighbour, frame: Uint8Array): void {
+  #send(neighbour: GossipNeighbour, frame: Uint8Array): void {
     this.#outbox.push({ kind: "send", to: neighbour.peer, bytes: frame });
   }
 }

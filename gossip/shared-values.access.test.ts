@@ -3,12 +3,19 @@ import { expect, test } from "vitest";
 import { utf8Encode } from "../base/bytes.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { testVariants } from "../base/testing/variants.ts";
-import { identityOf } from "../crypto/identity.ts";
+import { deriveIdentity } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
-import { authorsOf, type Confinement, contentOf, needsAdmin, SharedValues, valuesDomain } from "./shared-values.ts";
+import {
+  authorsOf,
+  type Confinement,
+  encodeValueRecord,
+  isAdminOnlyName,
+  SharedValues,
+  valuesDomain,
+} from "./shared-values.ts";
 import { encodeRecords, signRecord } from "./signed-record.ts";
 
-const identity = (fill: number) => identityOf(crypto, new Uint8Array(32).fill(fill));
+const identity = (fill: number) => deriveIdentity(crypto, new Uint8Array(32).fill(fill));
 const hosts = { self: identity(1), admin: identity(2), member: identity(3), stranger: identity(4) };
 type HostName = keyof typeof hosts;
 const withKeys = (name: string) => name.replace(/[A-Z]+/, (host) => hosts[host.toLowerCase() as HostName].key);
@@ -42,7 +49,7 @@ function mesh(hasAuthors = true) {
   const values = new SharedValues({ ...deps, authors: hasAuthors ? authors : undefined }, hosts.self);
   const offer = ({ author, name, value, epoch, version, slot, floor, signedAs }: typeof own) => {
     const named = { name: withKeys(name), value: value === undefined ? value : utf8Encode(value) };
-    const content = contentOf(named, { id: slot, floor });
+    const content = encodeValueRecord(named, { id: slot, floor });
     const record = signRecord(crypto, hosts[author], { ...valuesDomain, kind: signedAs }, { epoch, version, content });
     return values.step(0, { kind: "merge", payload: encodeRecords([record]) });
   };
@@ -91,7 +98,7 @@ test("a host that is not a member reads its own names, but no other host reads t
 });
 
 test("only names without a host's key at their start need an admin", () => {
-  expect(["MEMBER/names", "route/MEMBER/x"].map(withKeys).map(needsAdmin)).toEqual([false, true]);
+  expect(["MEMBER/names", "route/MEMBER/x"].map(withKeys).map(isAdminOnlyName)).toEqual([false, true]);
 });
 
 test("a host's values and the approvals for it leave with its ejection, and return when that is undone", () => {

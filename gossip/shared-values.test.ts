@@ -4,12 +4,12 @@ import { describe, expect, test } from "vitest";
 import { utf8Encode } from "../base/bytes.ts";
 import type { DurableState } from "../base/machine.ts";
 import { seededRandom } from "../base/random.ts";
-import { identityOf } from "../crypto/identity.ts";
+import { deriveIdentity } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import {
   authorsOf,
-  contentOf,
-  isShareable,
+  encodeValueRecord,
+  isShareableValue,
   SharedValues,
   type SharedValuesInput,
   valuesDomain,
@@ -17,7 +17,7 @@ import {
 import { decodeRecords, encodeRecords, payloadsOf, signRecord } from "./signed-record.ts";
 import { tombstonesKept } from "./tombstones.ts";
 
-const identities = [1, 2, 3, 4].map((seed) => identityOf(crypto, seededRandom(seed).bytes(32)));
+const identities = [1, 2, 3, 4].map((seed) => deriveIdentity(crypto, seededRandom(seed).bytes(32)));
 const [first, second, third] = identities;
 const unreadable = 255;
 const names = ["policy/n/a", "policy/n/b", `${first!.key}/containers`];
@@ -86,7 +86,7 @@ class Host {
 
 function signed(author: typeof first, name: string, value: Uint8Array | undefined, version = 1): Uint8Array {
   return encodeRecords([
-    signRecord(crypto, author!, valuesDomain, { epoch: 0, version, content: contentOf({ name, value }) }),
+    signRecord(crypto, author!, valuesDomain, { epoch: 0, version, content: encodeValueRecord({ name, value }) }),
   ]);
 }
 
@@ -111,7 +111,7 @@ test("what is forged, another's, too long or malformed is refused and counted", 
     ["a name", one],
     [names[0]!, utf8Encode("[".repeat(50_000) + "]".repeat(50_000))],
   ];
-  expect(bad.map(([name, value]) => isShareable(name, value))).toEqual([false, false, false]);
+  expect(bad.map(([name, value]) => isShareableValue(name, value))).toEqual([false, false, false]);
   const payloads = [forged, signed(second, names[2]!, one), ...bad.map((said) => signed(first, ...said))];
   for (const payload of [...payloads, Uint8Array.of(255, 255)]) host.take({ kind: "merge", payload });
   expect(host.shown()).toEqual({});
@@ -179,7 +179,7 @@ test("members that fill the set with high versions displace neither an admin's v
   const one = Uint8Array.of(1);
   const fill = (author: typeof first, prefix: string, count: number, version: number) => {
     const records = Array.from({ length: count }, (_, at) => {
-      const content = contentOf({ name: `${prefix}/${at}`, value: one });
+      const content = encodeValueRecord({ name: `${prefix}/${at}`, value: one });
       return signRecord(crypto, author!, valuesDomain, { epoch: 0, version, content });
     });
     for (const payload of payloadsOf(records)) host.values.step(0, { kind: "merge", payload });
@@ -189,7 +189,7 @@ test("members that fill the set with high versions displace neither an admin's v
   fill(modest, modest.key, 100, 1);
   fill(self, self.key, 4_000, 1);
   for (let seed = 100; seed < 116; seed++) {
-    const hostile = identityOf(crypto, seededRandom(seed).bytes(32));
+    const hostile = deriveIdentity(crypto, seededRandom(seed).bytes(32));
     fill(hostile, hostile.key, 4_096, 1_000);
   }
   expect(host.values.status()).toMatchObject({ records: 65_536, crowding: expect.any(String) });

@@ -30,7 +30,7 @@ import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 import { rates } from "./budgets.ts";
 import type { ChannelState } from "./gossip-types.ts";
-import { compareRecords, type Limit } from "./record-limits.ts";
+import { compareSignedRecords, type RecordLimit } from "./record-limits.ts";
 import {
   type RecordChanges,
   type RecordKind,
@@ -41,7 +41,7 @@ import {
   type SignedRecord,
 } from "./record-set.ts";
 import { authorOf, decodeRecords, type Envelope, encodeRecords, type SignatureDomain } from "./signed-record.ts";
-import { floorOf, oldestReusable, type Slot, slotCovering, tombstonesKept } from "./tombstones.ts";
+import { floorOf, oldestReusable, type RecordSlot, slotCovering, tombstonesKept } from "./tombstones.ts";
 
 export type SharedValuesInput =
   | Wake
@@ -63,9 +63,9 @@ export type SharedValuesOutput =
   | PersistOutput
   | EventOutput
   | { readonly kind: "values-changed"; readonly names: ReadonlySet<string> }
-  | Refusal;
+  | ValueRefusal;
 
-export interface Refusal {
+export interface ValueRefusal {
   readonly kind: "refused";
   readonly code: "NOT_AN_ADMIN" | "NETWORK_REFUSED" | "SHARED_VALUES_FULL" | "SHARED_VALUE_REFUSED";
   readonly message: string;
@@ -81,7 +81,7 @@ export interface SharedValuesDeps {
   /** Whether other hosts' values of this name are only cached (`DurableWrite.isCache`). Absent: none are. */
   readonly isCache?: ((name: string) => boolean) | undefined;
   /** Returns how many items readers index after a change. `stored` has the author's values, if it is confined. */
-  readonly itemsOf?: ((change: Named, stored: readonly Named[]) => number) | undefined;
+  readonly itemsOf?: ((change: NameAndValue, stored: readonly NameAndValue[]) => number) | undefined;
   /** Decides who may write what. If absent, every host may write every name that does not belong to another host. */
   readonly authors?: Authors | undefined;
 }
@@ -145,13 +145,13 @@ const repeatsMax = 3;
 
 export const valuesDomain: SignatureDomain = { kind: "value", context: new Uint8Array(0) };
 
-export interface Named {
+export interface NameAndValue {
   readonly name: string;
   readonly value: Uint8Array | undefined;
 }
 
-interface Stored extends Named {
-  readonly slot: Slot | undefined;
+interface Stored extends NameAndValue {
+  readonly slot: RecordSlot | undefined;
 }
 
 export class SharedValues implements SharedValuesView, Machine<SharedValuesInput, SharedValuesOutput, RecordSetStatus> {
@@ -162,14 +162,14 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
   /** For each name, the record of each author that wrote it, newest last. */
   readonly #byName = new Map<string, readonly SignedRecord<Stored>[]>();
   /** Caches the confinement tests: each membership change reviews all values, and parsing them again would be slow. */
-  readonly #verdicts = new WeakMap<Named, { readonly confinement: Confinement; readonly passes: boolean }>();
+  readonly #verdicts = new WeakMap<NameAndValue, { readonly confinement: Confinement; readonly passes: boolean }>();
   /**
    * For each name, the version of this host's record that was removed when this host lost the right to write it.
    * A later write must exceed that version, because hosts that have not learned of the loss still have the record.
    */
   readonly #lostVersions = new Map<string, number>();
   /** The values that this router has shared since its launch, and how often each may still be shared again. */
-  readonly #repeatsLeft = new WeakMap<Named, number>();
+  readonly #repeatsLeft = new WeakMap<NameAndValue, number>();
   /** The names whose values readers do not see (`Authors.isVoid`). */
   readonly #void = new Set<string>();
   #isFenced = false;
@@ -202,7 +202,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
       total: { ...totalLimit, isProtected: (author) => author === this.#self || this.#isAdmin(author as PeerKey) },
       rateOf: (author) => (this.#isConfined(author) ? rates.smallAuthor : rates.author),
       // A policy or revocation must never wait, even if the admin's containers restart in a loop.
-      exemptionOf: (author) => (this.#isAdmin(author) ? ({ value }) => needsAdmin(value.name) : undefined),
+      exemptionOf: (author) => (this.#isAdmin(author) ? ({ value }) => isAdminOnlyName(value.name) : undefined),
       costOf: ({ author, value }) => {
         if (!this.#isConfined(author)) return readingCostOf(value, [], itemsOf);
         const stored = this.#set.inGroup(author).map((record) => record.value);
@@ -294,7 +294,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     );
   }
 
-  #shareAndKeep(named: Named, repeats: number): readonly SharedValuesOutput[] {
+  #shareAndKeep(named: NameAndValue, repeats: number): readonly SharedValuesOutput[] {
     const outputs = this.#share(named, 1);
     const written = outputs.some(({ kind }) => kind === "publish") && this.#newest(named.name);
     if (written && repeats > 0) this.#repeatsLeft.set(written.value, repeats);
@@ -312,14 +312,14 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     // A forgotten record in another slot has another key, so it hides the current record without removing it.
     const hidden = forgotten.flatMap((record) => {
       const current = this.#newest(record.value.name);
-      return current !== undefined && compareRecords(record, current) > 0 ? current : [];
+      return current !== undefined && compareSignedRecords(record, current) > 0 ? current : [];
     });
     return [...new Set([...removed, ...hidden])].filter(
       (record) => this.#repeatsLeft.has(record.value) && this.#newest(record.value.name) === record,
     );
   }
 
-  #shareAgain(named: Named): readonly SharedValuesOutput[] {
+  #shareAgain(named: NameAndValue): readonly SharedValuesOutput[] {
     return keptOrReported(named, this.#shareAndKeep(named, (this.#repeatsLeft.get(named) ?? 0) - 1));
   }
 
@@ -338,13 +338,13 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     return values.flatMap((named) => keptOrReported(named, this.#share(named, 0)));
   }
 
-  #share(named: Named, versionsAhead: number): readonly SharedValuesOutput[] {
+  #share(named: NameAndValue, versionsAhead: number): readonly SharedValuesOutput[] {
     const { name } = named;
     if (!this.#mayWrite(this.#self, name)) return [notAdmin];
     if (!this.#isWithinConfinement(this.#self, named)) return [confined];
     const { slot, replaced } = this.#slotFor(name, versionsAhead);
     const key = keyOf(this.#self, name, slot);
-    const content = contentOf(named, slot);
+    const content = encodeValueRecord(named, slot);
     const limit = this.#limitOf(this.#self);
     if (!this.#set.hasRoomFor(limit, replaced?.key ?? key, content, this.#isAdmin(this.#self))) return [full];
     const version = this.#versionFor(named, slot, versionsAhead);
@@ -362,7 +362,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
   #slotFor(
     name: string,
     versionsAhead: number,
-  ): { readonly slot: Slot | undefined; readonly replaced?: SignedRecord<Stored> } {
+  ): { readonly slot: RecordSlot | undefined; readonly replaced?: SignedRecord<Stored> } {
     const own = this.#byName.get(name)?.findLast(({ author }) => author === this.#self);
     if (own !== undefined || ownerOf(name) !== undefined) return { slot: own?.value.slot };
     const records = this.#set.inGroup(this.#self);
@@ -379,7 +379,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     return { slot: { id: replaced.value.slot.id, floor: replaced.version }, replaced };
   }
 
-  #versionFor({ name, value }: Named, slot: Slot | undefined, versionsAhead: number): number {
+  #versionFor({ name, value }: NameAndValue, slot: RecordSlot | undefined, versionsAhead: number): number {
     const previous = this.#newest(name)?.version ?? this.#lostVersions.get(name) ?? 0;
     // Tombstones are reused in the order of their versions, so a new one must exceed this host's other tombstones.
     const isRemoval = slot !== undefined && value === undefined && versionsAhead > 0;
@@ -394,7 +394,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     return this.#byName.get(name)?.some(({ value }) => value.value !== undefined) === true;
   }
 
-  #isWithinConfinement(author: PeerKey, named: Named): boolean {
+  #isWithinConfinement(author: PeerKey, named: NameAndValue): boolean {
     const confinement = this.#authors?.confinementOf?.(author);
     if (confinement === undefined || named.value === undefined) return true;
     const known = this.#verdicts.get(named);
@@ -410,7 +410,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
     return passes;
   }
 
-  #limitOf(author: PeerKey): Limit {
+  #limitOf(author: PeerKey): RecordLimit {
     return { group: author, ...(this.#isConfined(author) ? confinedLimit : authorLimit) };
   }
 
@@ -441,7 +441,7 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
 
   #add(record: SignedRecord<Stored>): void {
     const { name } = record.value;
-    this.#byName.set(name, [...(this.#byName.get(name) ?? []), record].toSorted(compareRecords));
+    this.#byName.set(name, [...(this.#byName.get(name) ?? []), record].toSorted(compareSignedRecords));
     if (this.#authors?.isVoid?.(name)) this.#void.add(name);
   }
 
@@ -468,7 +468,11 @@ export class SharedValues implements SharedValuesView, Machine<SharedValuesInput
 }
 
 /** Estimates the work of a value's readers, which a short text can make large with many tiny elements or items. */
-function readingCostOf(change: Named, stored: readonly Named[], itemsOf: SharedValuesDeps["itemsOf"]): number {
+function readingCostOf(
+  change: NameAndValue,
+  stored: readonly NameAndValue[],
+  itemsOf: SharedValuesDeps["itemsOf"],
+): number {
   const { value = new Uint8Array() } = change;
   if (!isShallow(value)) return 0;
   let elements = 0;
@@ -484,28 +488,28 @@ function readingCostOf(change: Named, stored: readonly Named[], itemsOf: SharedV
 }
 
 /** Turns refusals into the event `value-not-kept`. Used for writes that have no API request to report a refusal to. */
-function keptOrReported({ name }: Named, outputs: readonly SharedValuesOutput[]): readonly SharedValuesOutput[] {
+function keptOrReported({ name }: NameAndValue, outputs: readonly SharedValuesOutput[]): readonly SharedValuesOutput[] {
   return outputs.map((output) => (output.kind === "refused" ? event("error", "value-not-kept", { name }) : output));
 }
 
-const notAdmin: Refusal = {
+const notAdmin: ValueRefusal = {
   kind: "refused",
   code: "NOT_AN_ADMIN",
   message:
     "this host is not an admin of the mesh, so other hosts would refuse the change. Run the command on an admin. If none is left, run weave admin add first",
 };
-const confined: Refusal = {
+const confined: ValueRefusal = {
   kind: "refused",
   code: "NETWORK_REFUSED",
   message:
     "this host is confined to other networks, so other hosts would refuse the change. `weave host ls` lists them",
 };
-const aboutStranger: Refusal = {
+const aboutStranger: ValueRefusal = {
   kind: "refused",
   code: "SHARED_VALUE_REFUSED",
   message: "that host is not a member, so an approval would have no effect. `weave host ls` lists the members",
 };
-const full: Refusal = {
+const full: ValueRefusal = {
   kind: "refused",
   code: "SHARED_VALUES_FULL",
   message:
@@ -531,7 +535,7 @@ export function authorsOf(members: { isMember(peer: PeerKey): boolean; isAdmin(p
 }
 
 /** Whether only admins may write this name. */
-export function needsAdmin(name: string): boolean {
+export function isAdminOnlyName(name: string): boolean {
   return ownerOf(name) === undefined;
 }
 
@@ -541,7 +545,7 @@ function ownerOf(name: string): string | undefined {
 }
 
 /** Returns a value's key in the record set. A name that several hosts may write has a record for each author. */
-function keyOf(author: PeerKey, name: string, slot: Slot | undefined): string {
+function keyOf(author: PeerKey, name: string, slot: RecordSlot | undefined): string {
   return slot === undefined ? name : `${headOf(name, slot)} ${author}`;
 }
 
@@ -553,12 +557,12 @@ function placeOf(key: string): { readonly author: string; readonly id: string } 
 }
 
 /** Returns the slot of a value that has not taken over a tombstone. */
-function firstSlotOf(name: string): Slot | undefined {
+function firstSlotOf(name: string): RecordSlot | undefined {
   return ownerOf(name) === undefined ? { id: name, floor: 0 } : undefined;
 }
 
 /** Returns the text before a record's value: `NAME`, or `NAME SLOT FLOOR` if the value has taken over a tombstone. */
-function headOf(name: string, slot: Slot | undefined): string {
+function headOf(name: string, slot: RecordSlot | undefined): string {
   return slot?.floor ? `${name} ${slot.id} ${slot.floor}` : name;
 }
 
@@ -577,12 +581,12 @@ function readNamed({ author, epoch, version, content }: Envelope): ReturnType<Re
 }
 
 /** Whether the name's form and the value's size and nesting are within the limits that other hosts enforce. */
-export function isShareable(name: string, value: Uint8Array | undefined): boolean {
+export function isShareableValue(name: string, value: Uint8Array | undefined): boolean {
   return namePattern.test(name) && (value === undefined || (value.length <= valueBytesMax && isShallow(value)));
 }
 
 /** Encodes a record's content: the head, a zero byte and the value. Exported for tests that write as another host. */
-export function contentOf({ name, value }: Named, slot?: Slot): Uint8Array {
+export function encodeValueRecord({ name, value }: NameAndValue, slot?: RecordSlot): Uint8Array {
   const head = utf8Encode(headOf(name, slot));
   return value === undefined ? head : concatBytes(head, Uint8Array.of(0), value);
 }

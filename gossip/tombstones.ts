@@ -9,7 +9,7 @@ import { maxOf } from "../base/lists.ts";
 import type { Covering, RecordSet, SignedRecord } from "./record-set.ts";
 
 /** A place among the records of one author, which values with different names use one after the other. */
-export interface Slot {
+export interface RecordSlot {
   /** The name of the first value that used the slot. */
   readonly id: string;
   /** The slot's records up to this version are obsolete. It is 0 for the slot's first value. */
@@ -18,7 +18,7 @@ export interface Slot {
 
 interface InSlot {
   /** Undefined for a name that belongs to a host. A host has few such names, and uses them again. */
-  readonly slot: Slot | undefined;
+  readonly slot: RecordSlot | undefined;
 }
 
 /**
@@ -64,7 +64,7 @@ export function slotCovering<T extends InSlot>(
 export function floorOf<T extends InSlot>(
   set: RecordSet<T>,
   author: SignedRecord<T>["author"],
-  slot: Slot | undefined,
+  slot: RecordSlot | undefined,
 ): number {
   const floors = set.inCoverGroup(groupOf({ author, value: { slot } })).map(({ value }) => value.slot?.floor ?? 0);
   return maxOf(floors, slot?.floor ?? 0);

@@ -20,7 +20,14 @@ import type { Identity } from "../crypto/identity.ts";
 import { signatureCost } from "./budgets.ts";
 import type { Relay } from "./relay.ts";
 import { SeenMessages } from "./seen-messages.ts";
-import { encodeUnicast, encodeUnicastFrame, type Frame, nonceBytes, type SignedUnicast, type Unicast } from "./wire.ts";
+import {
+  encodeUnicast,
+  encodeUnicastFrame,
+  type Frame,
+  gossipNonceBytes,
+  type SignedUnicast,
+  type Unicast,
+} from "./wire.ts";
 
 export const detourHops = 8;
 /** A relay cannot replay a unicast within this time, unless `SeenMessages` is full. */
@@ -53,7 +60,7 @@ export class Unicasts {
   send(channel: string, destination: PeerKey, payload: Uint8Array): void {
     const { self, random, crypto, identity, limits } = this.#relay;
     if (this.#relay.outbox.refusesOversized(channel, payload)) return;
-    const unicast = { source: self, destination, nonce: random.bytes(nonceBytes), channel, payload };
+    const unicast = { source: self, destination, nonce: random.bytes(gossipNonceBytes), channel, payload };
     if (destination === self) this.#deliver(unicast);
     else this.#forward(undefined, unicast, signUnicast(crypto, identity, unicast), limits.hopsMax);
   }

@@ -16,11 +16,11 @@ import { failed, ok, type Result } from "../base/error.ts";
 import { gossip } from "../base/generated/gossip.js";
 import { keyBytes, type PeerKey, peerKeyOf } from "../base/host-id.ts";
 import {
-  bytesOf,
+  bytesField,
   bytesUpTo,
   caseOf,
   encodeAs,
-  listOf,
+  listField,
   numberIn,
   readCase,
   unlessDefault,
@@ -33,7 +33,7 @@ export const gossipFrameBytesMax: number = payloadBytesMax + 1_024;
 export const channelsMax = 64;
 export const hopLimitMax = 255;
 export const roundMax = 255;
-export const nonceBytes = 8;
+export const gossipNonceBytes = 8;
 const signatureBytes = 64;
 /** Each channel of a summary is a field that holds two more. */
 const envelopeFieldsMax = 3 * channelsMax + plainFieldsMax;
@@ -68,7 +68,7 @@ export interface ChannelHash {
 
 /** A decoded message from a neighbour. `original` holds the bytes as the source encoded them, for forwarding. */
 export type Frame =
-  | Exchange
+  | GossipExchange
   | {
       readonly kind: "broadcast";
       readonly hopLimit: number;
@@ -102,7 +102,7 @@ export function encodeUnicastFrame({ original, signature }: SignedUnicast, hopLi
   return encodeAs(gossip.Envelope, { hopLimit, unicast: original, signature });
 }
 
-export function encodeExchange(exchange: Exchange): Uint8Array {
+export function encodeExchange(exchange: GossipExchange): Uint8Array {
   if (exchange.kind !== "summary") return encodeAs(gossip.Envelope, { [exchange.kind]: exchange });
   const channels = exchange.channels.map(({ channel, hash }) => ({ channel, hash: fromHex(hash) }));
   return encodeAs(gossip.Envelope, { summary: { channels, answer: exchange.answer } });
@@ -128,7 +128,7 @@ function decodeBroadcastFrame(envelope: gossip.Envelope): Result<Frame> {
   if (hopLimit > hopLimitMax) return failed("hop-limit");
   if (root.length !== 0 && root.length !== 32) return failed("root");
   if (source.length !== 32) return failed("source");
-  if (nonce.length !== nonceBytes) return failed("nonce");
+  if (nonce.length !== gossipNonceBytes) return failed("nonce");
   if (!isChannelName(channel)) return failed("channel");
   if (payload.length > payloadBytesMax) return failed("payload-length");
   const broadcast = { source: peerKeyOf(source), nonce, channel, payload };
@@ -146,7 +146,7 @@ function decodeUnicastFrame(envelope: gossip.Envelope): Result<Frame> {
   if (signature.length !== signatureBytes) return failed("signature");
   if (source.length !== 32) return failed("source");
   if (destination.length !== 32 || bytesEqual(source, destination)) return failed("destination");
-  if (nonce.length !== nonceBytes) return failed("nonce");
+  if (nonce.length !== gossipNonceBytes) return failed("nonce");
   if (!isChannelName(channel)) return failed("channel");
   if (payload.length > payloadBytesMax) return failed("payload-length");
   const unicast = {
@@ -160,9 +160,9 @@ function decodeUnicastFrame(envelope: gossip.Envelope): Result<Frame> {
 }
 
 const channelName = v.pipe(v.string(), v.check(isChannelName));
-const channelHash = v.object({ channel: channelName, hash: v.pipe(bytesOf(8), v.transform(toHex)) });
+const channelHash = v.object({ channel: channelName, hash: v.pipe(bytesField(8), v.transform(toHex)) });
 const exchanges = {
-  summary: caseOf("summary", { channels: listOf(channelHash, channelsMax), answer: v.boolean() }),
+  summary: caseOf("summary", { channels: listField(channelHash, channelsMax), answer: v.boolean() }),
   digest: caseOf("digest", { channel: channelName, digest: bytesUpTo(payloadBytesMax), round: numberIn(1, roundMax) }),
   difference: caseOf("difference", {
     channel: channelName,
@@ -170,7 +170,7 @@ const exchanges = {
     last: v.boolean(),
   }),
 };
-export type Exchange = v.InferOutput<(typeof exchanges)[keyof typeof exchanges]>;
+export type GossipExchange = v.InferOutput<(typeof exchanges)[keyof typeof exchanges]>;
 
 export function isChannelName(channel: string): boolean {
   return /^[a-z0-9-]{1,32}$/.test(channel);

@@ -7,17 +7,17 @@
 import { type Cidr, cidrSize, formatCidr, formatIpv4, type Ipv4, networkOf } from "../base/address.ts";
 import { mayOwn, type SeparateNetworks, usableRanges } from "./address-rights.ts";
 import type { AddressOwner, HostTerms, IpamReply } from "./ipam-types.ts";
-import { covers, type Range, rangeOf, within } from "./range.ts";
+import { covers, type Range, rangeOfCidr, within } from "./range.ts";
 
-export type Refusal = Extract<IpamReply, { readonly ok: false }>;
+export type AddressRefusal = Extract<IpamReply, { readonly ok: false }>;
 
-export function refusal(code: string, message: string): Refusal {
+export function addressRefusal(code: string, message: string): AddressRefusal {
   return { ok: false, code, message };
 }
 
 /** Returns the addresses of `subnet` that a container may have: all but the network and the broadcast address. */
 export function givable(subnet: Cidr): Range {
-  const { start, end } = rangeOf(subnet);
+  const { start, end } = rangeOfCidr(subnet);
   return { start: start + 1, end: end - 1 };
 }
 
@@ -36,15 +36,15 @@ export function choosableCount(ranges: readonly Range[], subnet: Cidr): number {
 }
 
 /** Returns the reason why no address can be allocated in `subnet`, or undefined if it is a valid subnet of `range`. */
-export function wrongSubnet(subnet: Cidr, range: Cidr): Refusal | undefined {
+export function wrongSubnet(subnet: Cidr, range: Cidr): AddressRefusal | undefined {
   if (networkOf(subnet) !== subnet.address) {
-    return refusal("IPAM_SUBNET_INVALID", `${formatCidr(subnet)} has host bits: use its network address`);
+    return addressRefusal("IPAM_SUBNET_INVALID", `${formatCidr(subnet)} has host bits: use its network address`);
   }
   if (subnet.prefixLength > 30) {
-    return refusal("IPAM_SUBNET_TOO_SMALL", `${formatCidr(subnet)} has no address to give: use /30 or larger`);
+    return addressRefusal("IPAM_SUBNET_TOO_SMALL", `${formatCidr(subnet)} has no address to give: use /30 or larger`);
   }
-  if (!covers(rangeOf(range), rangeOf(subnet))) {
-    return refusal(
+  if (!covers(rangeOfCidr(range), rangeOfCidr(subnet))) {
+    return addressRefusal(
       "IPAM_OUT_OF_RANGE",
       `${formatCidr(subnet)} is not inside the allocation range ${formatCidr(range)}: ask for a subnet of it`,
     );
@@ -53,17 +53,20 @@ export function wrongSubnet(subnet: Cidr, range: Cidr): Refusal | undefined {
 }
 
 /** Returns a refusal if `address` is the network or broadcast address of its subnet, and otherwise undefined. */
-export function wrongAddress(address: Cidr): Refusal | undefined {
+export function wrongAddress(address: Cidr): AddressRefusal | undefined {
   if (address.prefixLength > 30) return undefined;
   const offset = address.address - networkOf(address);
   if (offset !== 0 && offset !== cidrSize(address.prefixLength) - 1) return undefined;
   const which = offset === 0 ? "network" : "broadcast";
-  return refusal("IPAM_ADDRESS_RESERVED", `${formatIpv4(address.address)} is the ${which} address of its subnet`);
+  return addressRefusal(
+    "IPAM_ADDRESS_RESERVED",
+    `${formatIpv4(address.address)} is the ${which} address of its subnet`,
+  );
 }
 
 /** Returns the refusal for an address that is in use. `holder` names its user, for example "container web (eth0)". */
-export function inUse(address: Ipv4, holder: string): Refusal {
-  return refusal(
+export function inUse(address: Ipv4, holder: string): AddressRefusal {
+  return addressRefusal(
     "IPAM_ADDRESS_IN_USE",
     `${formatIpv4(address)} is held by ${holder}: release it there first, or ask for another`,
   );
@@ -82,10 +85,10 @@ export function outsideNetworks(
   terms: Pick<HostTerms, "networks">,
   separate: SeparateNetworks,
   wanted: Cidr,
-): Refusal | undefined {
-  const enclosing = separate.filter(({ subnet }) => covers(rangeOf(subnet), rangeOf(wanted)));
-  if (mayOwn(usableRanges(terms, enclosing), rangeOf(wanted))) return undefined;
-  return refusal(
+): AddressRefusal | undefined {
+  const enclosing = separate.filter(({ subnet }) => covers(rangeOfCidr(subnet), rangeOfCidr(wanted)));
+  if (mayOwn(usableRanges(terms, enclosing), rangeOfCidr(wanted))) return undefined;
+  return addressRefusal(
     "NETWORK_REFUSED",
     `cannot use addresses of ${formatCidr(wanted)}: ${confinementText(terms.networks ?? [])}`,
   );

@@ -3,7 +3,7 @@
  * give it, what an admin takes back (hoarded-space.ts), and which sources the datapath accepts from it.
  */
 import type { Cidr } from "../base/address.ts";
-import { joined, type Range, rangeOf, without } from "./range.ts";
+import { mergeRanges, type Range, rangeOfCidr, without } from "./range.ts";
 
 /** The subnets of all networks except the default network. They may overlap. */
 export type SeparateNetworks = readonly { readonly subnet: Cidr }[];
@@ -17,8 +17,10 @@ export function usableRanges(
   separate: SeparateNetworks,
 ): readonly Range[] | undefined {
   if (networks === undefined) return undefined;
-  const others = joined(separate.map(({ subnet }) => rangeOf(subnet)));
-  return joined(networks.flatMap(({ subnet }) => without(rangeOf(subnet), subnet.prefixLength === 0 ? others : [])));
+  const others = mergeRanges(separate.map(({ subnet }) => rangeOfCidr(subnet)));
+  return mergeRanges(
+    networks.flatMap(({ subnet }) => without(rangeOfCidr(subnet), subnet.prefixLength === 0 ? others : [])),
+  );
 }
 
 /** Whether all of `range` lies within `usable`, a result of `usableRanges`. */

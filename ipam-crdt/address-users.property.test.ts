@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { cidrContains, networkOf } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { addressUsersOf, withinTerms } from "./address-users.ts";
-import type { Claim } from "./ownership.ts";
+import type { RangeClaim } from "./ownership.ts";
 import { contains } from "./range.ts";
 import { floatingMax, type Usage } from "./record.ts";
 
@@ -13,7 +13,7 @@ const host = fc.constantFrom(...(["a", "b", "c", "d"] as PeerKey[]));
 const address = fc.nat(size);
 /** Claims of four addresses each; some have no owner, and some are disputed. */
 const claims = fc.array(fc.uniqueArray(host, { maxLength: 2 }), { minLength: 4, maxLength: 4 }).map((all) =>
-  all.flatMap((owners, at): Claim[] => {
+  all.flatMap((owners, at): RangeClaim[] => {
     const unmoved = { epoch: 0, version: 0, author: undefined, gift: undefined };
     return owners.length === 0 ? [] : [{ start: 4 * at, end: 4 * at + 4, owners, ...unmoved }];
   }),

@@ -9,7 +9,7 @@ import { areSameItems } from "../base/lists.ts";
 import { type SeparateNetworks, usableRanges } from "./address-rights.ts";
 import type { Genesis } from "./genesis.ts";
 import type { HostTerms } from "./ipam-types.ts";
-import type { Claim } from "./ownership.ts";
+import type { RangeClaim } from "./ownership.ts";
 import { contains, firstEndingAfter, isWithinAny, type Range, within } from "./range.ts";
 import type { Usage } from "./record.ts";
 
@@ -32,7 +32,7 @@ const floatingTotalMax = 65_536;
 
 export function addressUsersOf(
   { cidr, ipv6Prefix }: Pick<Genesis, "cidr" | "ipv6Prefix">,
-  claims: readonly Claim[],
+  claims: readonly RangeClaim[],
   usages: ReadonlyMap<PeerKey, Usage>,
 ): AddressUsers {
   const floating = new Map<Ipv4, PeerKey[]>();
@@ -79,7 +79,7 @@ export function withinTerms(
 }
 
 /** Cuts the floating addresses out of their claims, and merges adjacent blocks that have the same hosts. */
-function blocksOf(claims: readonly Claim[], floating: AddressUsers["floating"]): readonly UsedBlock[] {
+function blocksOf(claims: readonly RangeClaim[], floating: AddressUsers["floating"]): readonly UsedBlock[] {
   const blocks: UsedBlock[] = [];
   const append = (start: Ipv4, end: Ipv4, hosts: readonly PeerKey[]) => {
     const last = blocks.at(-1);

@@ -9,28 +9,28 @@ import type { PeerKey } from "../base/host-id.ts";
 import type { Random } from "../base/random.ts";
 import type { Millis } from "../base/time.ts";
 import {
+  type AddressRefusal,
+  addressRefusal,
   choosableCount,
   givable,
   holderText,
   inUse,
   isChoosable,
   outsideNetworks,
-  type Refusal,
-  refusal,
   wrongAddress,
   wrongSubnet,
 } from "./address-checks.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
 import type { AddressOwner, HostTerms, IpamReply, IpamRequest } from "./ipam-types.ts";
-import type { Outbox } from "./outbox.ts";
+import type { IpamOutbox } from "./outbox.ts";
 import {
   alignedBlocks,
   contains,
   isWithinAny,
-  joined,
+  mergeRanges,
   overlapping,
   type Range,
-  rangeOf,
+  rangeOfCidr,
   sizeOf,
   within,
   without,
@@ -97,7 +97,7 @@ export class Allocator {
   readonly #replica: Replica;
   readonly #assigned: AssignedAddresses;
   readonly #spaceRequests: SpaceRequests;
-  readonly #outbox: Outbox;
+  readonly #outbox: IpamOutbox;
   readonly #options: AllocatorOptions;
   readonly #pending = new Map<number, AddressRequest>();
   /** Caches the searches' outcomes for one `serve`, so that a thousand requests for one range search it only once. */
@@ -112,7 +112,7 @@ export class Allocator {
     replica: Replica,
     assigned: AssignedAddresses,
     spaceRequests: SpaceRequests,
-    outbox: Outbox,
+    outbox: IpamOutbox,
     options: AllocatorOptions,
   ) {
     this.#replica = replica;
@@ -129,7 +129,7 @@ export class Allocator {
   add(request: number, body: AddressRequest): void {
     if (this.#pending.size >= pendingMax) {
       this.#outbox.event("warn", "requests-full", { limit: pendingMax });
-      this.#outbox.reply(request, refusal("IPAM_BUSY", `${pendingMax} requests wait already: try again later`));
+      this.#outbox.reply(request, addressRefusal("IPAM_BUSY", `${pendingMax} requests wait already: try again later`));
       return;
     }
     this.#pending.set(request, body);
@@ -147,7 +147,7 @@ export class Allocator {
    */
   caughtUp(moment: Moment): void {
     const { identity, ownership } = this.#replica;
-    this.#assigned.caughtUp(joined(ownership?.claims.filter(({ owners }) => owners.includes(identity.key)) ?? []));
+    this.#assigned.caughtUp(mergeRanges(ownership?.claims.filter(({ owners }) => owners.includes(identity.key)) ?? []));
     const subnet = this.#options.defaultSubnet ?? this.#replica.ring?.genesis.cidr;
     if (subnet) this.#assigned.quarantineUntold(this.#ownedWithin(givable(subnet)), moment.now);
   }
@@ -213,21 +213,23 @@ export class Allocator {
     // address that was released since.
     if (!moment.mayGive) return undefined;
     const isOfSubnet = (cidr: Cidr) =>
-      cidr.prefixLength === whole.prefixLength && contains(rangeOf(whole), cidr.address);
+      cidr.prefixLength === whole.prefixLength && contains(rangeOfCidr(whole), cidr.address);
     const held = this.#assigned.of(owner).find(isOfSubnet);
     if (held) this.#assigned.told(held.address);
     if (held) return { ok: true, addresses: [held] };
     const pickIn = (windows: readonly Range[] | undefined) =>
       windows && this.#pick(within(windows, givable(subnet)), moment);
     const preferred = preferredIn(subnet, avoid.flat());
-    const ours = within(preferred ?? [rangeOf(subnet)], givable(subnet)).flatMap((window) => this.#ownedWithin(window));
+    const ours = within(preferred ?? [rangeOfCidr(subnet)], givable(subnet)).flatMap((window) =>
+      this.#ownedWithin(window),
+    );
     let address = this.#assigned.leasedTo(leaseKey, ours) ?? pickIn(preferred);
     if (address === undefined && preferred && this.#awaitsSpaceIn(preferred, moment)) return undefined;
     if (preferred) address ??= this.#assigned.pickLeased(ours, moment.now);
     for (let from = 1; from < avoid.length; from++) address ??= pickIn(preferredIn(subnet, avoid.slice(from).flat()));
-    address ??= pickIn([rangeOf(subnet)]);
+    address ??= pickIn([rangeOfCidr(subnet)]);
     if (address === undefined) {
-      if (overlapping(this.#replica.settling, rangeOf(subnet)).length > 0) return undefined;
+      if (overlapping(this.#replica.settling, rangeOfCidr(subnet)).length > 0) return undefined;
       const failure = this.#failure(this.#search(moment, subnet), subnet);
       address = failure && this.#leasedIn(subnet, moment);
       if (address === undefined) return failure;
@@ -243,13 +245,14 @@ export class Allocator {
     if (!range || !moment.mayGive) return undefined;
     const wrong = wrongSubnet(subnet, range) ?? this.#outsideNetworks(subnet);
     if (wrong) return wrong;
-    const windows = preferredIn(subnet, avoid) ?? [rangeOf(subnet)];
+    const windows = preferredIn(subnet, avoid) ?? [rangeOfCidr(subnet)];
     const isRoomy = sizeOf(windows) >= reserveRoomPerMember * this.#replica.authority.members().length;
     const hasEnough = sizeOf(windows.flatMap((window) => this.#ownedWithin(window))) >= reserveMin;
     if (hasEnough) for (const searched of largestBlocks(windows)) this.#spaceRequests.end(searched);
     if (hasEnough || !isRoomy || this.#terms.ephemeralSeconds !== undefined) return { ok: true, done: true };
     const block = this.#emptiestBlock(windows, moment.present);
-    if (block === undefined) return refusal("IPAM_NO_SPACE", `no reachable host has space in ${formatCidr(subnet)}`);
+    if (block === undefined)
+      return addressRefusal("IPAM_NO_SPACE", `no reachable host has space in ${formatCidr(subnet)}`);
     return this.#failure(this.#search(moment, block), subnet);
   }
 
@@ -277,7 +280,7 @@ export class Allocator {
     if (wrong) return wrong;
     const { address } = wanted;
     const range = this.#replica.ring?.genesis.cidr ?? this.#options.range;
-    const isOurs = contains(rangeOf(range), address);
+    const isOurs = contains(rangeOfCidr(range), address);
     if (isOurs && (!this.#replica.ring || !moment.mayGive)) return undefined;
     const holder = this.#assigned.holder(address);
     if (holder && (holder.container !== owner.container || holder.interface !== owner.interface)) {
@@ -301,7 +304,10 @@ export class Allocator {
   #claimElsewhere(moment: Moment, { owner, address: { address }, isShared }: ClaimRequest): IpamReply | undefined {
     const view = this.#replica.ownership;
     if (view?.disputes.some((dispute) => contains(dispute, address))) {
-      return refusal("IPAM_DISPUTED", `${formatIpv4(address)} has more than one owner: see \`weave status ipam\``);
+      return addressRefusal(
+        "IPAM_DISPUTED",
+        `${formatIpv4(address)} has more than one owner: see \`weave status ipam\``,
+      );
     }
     const wanted = { address, prefixLength: 32 };
     const outcome = this.#search(moment, wanted);
@@ -321,7 +327,7 @@ export class Allocator {
   }
 
   /** Converts the outcome of a search for space to a refusal. Returns undefined while the search continues. */
-  #failure(outcome: SearchOutcome, subnet: Cidr): Refusal | undefined {
+  #failure(outcome: SearchOutcome, subnet: Cidr): AddressRefusal | undefined {
     switch (outcome.kind) {
       case "searching":
         return undefined;
@@ -336,23 +342,23 @@ export class Allocator {
     }
   }
 
-  #cannotBeHad(address: Ipv4, { absent, silent }: Denial): Refusal {
+  #cannotBeHad(address: Ipv4, { absent, silent }: Denial): AddressRefusal {
     const [owner] = [...absent, ...silent];
     if (owner === undefined) {
       const text = `the owner of ${formatIpv4(address)} cannot give it now: ask for another, or try again`;
-      return refusal("IPAM_NO_SPACE", text);
+      return addressRefusal("IPAM_NO_SPACE", text);
     }
-    return refusal(
+    return addressRefusal(
       "IPAM_UNREACHABLE_OWNERS",
       `${formatIpv4(address)} belongs to ${this.#options.nameOf(owner)}, which ${absent.length > 0 ? "is not reachable" : "does not answer"}: ${remedy}`,
     );
   }
 
-  #exhausted(subnet: Cidr, { absent, silent }: Denial): Refusal {
+  #exhausted(subnet: Cidr, { absent, silent }: Denial): AddressRefusal {
     const where = `no free address is left in ${formatCidr(subnet)}`;
     const missing = [...new Set([...absent, ...silent])];
     if (missing.length === 0) {
-      return refusal(
+      return addressRefusal(
         "IPAM_NO_SPACE",
         `${where}: release some (they are quarantined for 60 s), or ask in another subnet`,
       );
@@ -362,7 +368,7 @@ export class Allocator {
     let state = "cannot be asked";
     if (absent.length === 0) state = "do not answer";
     else if (silent.length === 0) state = "are not reachable";
-    return refusal(
+    return addressRefusal(
       "IPAM_UNREACHABLE_OWNERS",
       `${where} on the peers that answer; some may be on peers that ${state}: ${named.join(", ")}: ${remedy}`,
     );
@@ -385,7 +391,7 @@ export class Allocator {
     const used = isExact ? new Map<PeerKey, number>() : usedByOwner(this.#replica, givable(wanted), isChoosable);
     const donors: Donor[] = [];
     for (const [key, ranges] of this.#replica.ownership?.owned ?? []) {
-      const size = isExact ? sizeOf(within(ranges, rangeOf(wanted))) : choosableCount(ranges, wanted);
+      const size = isExact ? sizeOf(within(ranges, rangeOfCidr(wanted))) : choosableCount(ranges, wanted);
       if (key === this.#replica.identity.key || size === 0) continue;
       donors.push({ key, free: Math.max(0, size - (used.get(key) ?? 0)), present: present.has(key) });
     }
@@ -417,7 +423,7 @@ export class Allocator {
     return this.#search(moment, { address, prefixLength: 32 });
   }
 
-  #outsideNetworks(wanted: Cidr): Refusal | undefined {
+  #outsideNetworks(wanted: Cidr): AddressRefusal | undefined {
     return outsideNetworks(this.#terms, this.#replica.separateNetworks, wanted);
   }
 
@@ -438,11 +444,11 @@ export class Allocator {
 
 /** Returns `subnet` minus the smaller subnets in `avoid`, or undefined if none of them lies in `subnet`. */
 function preferredIn(subnet: Cidr, avoid: readonly Cidr[]): readonly Range[] | undefined {
-  const whole = rangeOf(subnet);
+  const whole = rangeOfCidr(subnet);
   const holes = avoid.filter(
     (avoided) => avoided.prefixLength > subnet.prefixLength && contains(whole, avoided.address),
   );
-  return holes.length === 0 ? undefined : without(whole, joined(holes.map(rangeOf)));
+  return holes.length === 0 ? undefined : without(whole, mergeRanges(holes.map(rangeOfCidr)));
 }
 
 /** Returns the largest CIDR blocks in `ranges`, of at least four addresses. A space request can name only one block. */
@@ -467,4 +473,7 @@ export function usedByOwner(
   return counts;
 }
 
-const hasLeft: Refusal = refusal("IPAM_LEFT", "this router has left the mesh and handed its addresses over");
+const hasLeft: AddressRefusal = addressRefusal(
+  "IPAM_LEFT",
+  "this router has left the mesh and handed its addresses over",
+);

@@ -1,13 +1,13 @@
 /** The choice of the next address after many were freed. */
 import { expect, it } from "vitest";
 import { AssignedAddresses, quarantineMs } from "./assigned-addresses.ts";
-import { Outbox } from "./outbox.ts";
+import { IpamOutbox } from "./outbox.ts";
 import { MemoryDisk } from "./testing/world.ts";
 
 it("an address whose freeing is forgotten, since too many came after, counts as never given", {
   timeout: 60_000,
 }, () => {
-  const assigned = new AssignedAddresses(new Outbox());
+  const assigned = new AssignedAddresses(new IpamOutbox());
   const freedMax = 65_536;
   const ours = [{ start: 1_000_000, end: 1_200_000 }];
   const give = (name: number, now: number) => {
@@ -30,7 +30,7 @@ it("an address whose freeing is forgotten, since too many came after, counts as 
 });
 
 it("withholds what an older store names a holder of, unless he was told so in this launch", () => {
-  const [owner, disk, outbox] = [{ container: "c", interface: "eth0" }, new MemoryDisk(), new Outbox()];
+  const [owner, disk, outbox] = [{ container: "c", interface: "eth0" }, new MemoryDisk(), new IpamOutbox()];
   const cidr = { address: 0x0a200005, prefixLength: 12 };
   const before = new AssignedAddresses(outbox);
   before.allocate(owner, cidr);

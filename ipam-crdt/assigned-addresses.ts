@@ -21,9 +21,9 @@ import type { Random } from "../base/random.ts";
 import type { Millis } from "../base/time.ts";
 import { isChoosable } from "./address-checks.ts";
 import { type AddressOwner, floatingOwner } from "./ipam-types.ts";
-import type { Outbox } from "./outbox.ts";
-import { contains, isWithinAny, joined, type Range, randomBlock, within } from "./range.ts";
-import { type Block, blockSize, floatingMax, type Usage } from "./record.ts";
+import type { IpamOutbox } from "./outbox.ts";
+import { contains, isWithinAny, mergeRanges, type Range, randomBlock, within } from "./range.ts";
+import { blockSize, floatingMax, type Usage, type UsageBlock } from "./record.ts";
 import { decodeAllocation, encodeAllocation, hex8 } from "./wire.ts";
 
 export const quarantineMs: Millis = 60_000;
@@ -60,7 +60,7 @@ interface Allocation {
 type Allocations = readonly { readonly owner: AddressOwner; readonly addresses: readonly Cidr[] }[];
 
 export class AssignedAddresses {
-  readonly #outbox: Outbox;
+  readonly #outbox: IpamOutbox;
   readonly #allocated = new Map<Ipv4, Allocation>();
   readonly #byOwner = new Map<string, Set<Ipv4>>();
   #allocations: Allocations | undefined;
@@ -94,7 +94,7 @@ export class AssignedAddresses {
   /** Whether anything changed since `takeChanged`. */
   #isChanged = true;
 
-  constructor(outbox: Outbox) {
+  constructor(outbox: IpamOutbox) {
     this.#outbox = outbox;
   }
 
@@ -392,12 +392,12 @@ export class AssignedAddresses {
   busyRanges(now: Millis, keepsLeases: boolean): readonly Range[] {
     const busy = [...this.#allocated.keys(), ...this.#withheld, ...(keepsLeases ? this.#leases.keys() : [])];
     for (const [address, freedAt] of this.#freed) if (now < freedAt + quarantineMs) busy.push(address);
-    return joined(busy.map((address) => ({ start: address, end: address + 1 })));
+    return mergeRanges(busy.map((address) => ({ start: address, end: address + 1 })));
   }
 
   usedRanges(): readonly Range[] {
     const used = [...this.#allocated.keys(), ...this.#withheld];
-    return joined(used.map((address) => ({ start: address, end: address + 1 })));
+    return mergeRanges(used.map((address) => ({ start: address, end: address + 1 })));
   }
 
   /**
@@ -417,7 +417,7 @@ export class AssignedAddresses {
     };
   }
 
-  #block(start: Ipv4, range: Range): Block {
+  #block(start: Ipv4, range: Range): UsageBlock {
     const halves: [number, number] = [0, 0];
     for (let i = 0; i < blockSize; i++)
       if (contains(range, start + i) && this.isUsed(start + i)) halves[i < 32 ? 0 : 1] += 2 ** (i & 31);

@@ -1,10 +1,10 @@
 /** A host that is confined to the default network, against the addresses of a separate network. */
 import { expect, test } from "vitest";
 import { type Cidr, parseCidr } from "../base/address.ts";
-import { rangeOf, sizeOf, within } from "./range.ts";
+import { rangeOfCidr, sizeOf, within } from "./range.ts";
 import { allocated, ownedBy, small, started } from "./testing/started-world.ts";
 import type { World } from "./testing/world.ts";
-import { encodeMessage } from "./wire.ts";
+import { encodeIpamMessage } from "./wire.ts";
 
 const back = parseCidr("10.9.0.192/27") as Cidr;
 const [admin, office, server] = [0, 1, 2];
@@ -22,7 +22,7 @@ function createBack(world: World): void {
 }
 
 function drain(world: World, wanted: Cidr): void {
-  const payload = encodeMessage(undefined, { kind: "space-request", number: 0, ...wanted });
+  const payload = encodeIpamMessage(undefined, { kind: "space-request", number: 0, ...wanted });
   for (let i = 0; i < 40; i++) world.step(world.node(admin), { kind: "unicast", source: world.keyOf(server), payload });
   world.runFor(2_000);
 }
@@ -39,7 +39,7 @@ function ownedByServer(world: World, subnet: Cidr): number {
   return sizeOf(
     within(
       parts.filter(({ owner }) => owner === world.keyOf(server)),
-      rangeOf(subnet),
+      rangeOfCidr(subnet),
     ),
   );
 }

@@ -5,7 +5,7 @@ import { encodeRecords, signRecord } from "../gossip/signed-record.ts";
 import { crowdedRecords, encodeContent, ringKindName } from "./record.ts";
 import { range } from "./testing/started-world.ts";
 import { World } from "./testing/world.ts";
-import { encodeMessage } from "./wire.ts";
+import { encodeIpamMessage } from "./wire.ts";
 
 const [honest, admin, hostile] = [0, 1, 2];
 /** Offsets in the range of a /14 of each host. */
@@ -22,8 +22,8 @@ function mesh() {
   world.step(node, { kind: "peers", present: authority.admitted });
   const status = () => node.ipam!.status();
   const meshId = status().meshId!;
-  const send = (message: Parameters<typeof encodeMessage>[1]) =>
-    world.step(node, { kind: "unicast", source: world.keyOf(hostile), payload: encodeMessage(meshId, message) });
+  const send = (message: Parameters<typeof encodeIpamMessage>[1]) =>
+    world.step(node, { kind: "unicast", source: world.keyOf(hostile), payload: encodeIpamMessage(meshId, message) });
   const transfer = (from: number, to: number, offset: number, prefixLength: number, version: number) => {
     const prefix = { address: range.address + offset, prefixLength };
     const content = encodeContent({ kind: from === admin ? "token" : "gift", prefix, owner: world.keyOf(to) });

@@ -7,7 +7,7 @@
 import type { Cidr } from "../base/address.ts";
 import type { Random } from "../base/random.ts";
 import { choosableCount } from "./address-checks.ts";
-import { largestAlignedBlock, type Range, randomBlock, rangeOf, sizeOf, within, without } from "./range.ts";
+import { largestAlignedBlock, type Range, randomBlock, rangeOfCidr, sizeOf, within, without } from "./range.ts";
 
 /**
  * Returns the block of `owned` to donate for a request in `wanted`, or undefined if nothing is free there.
@@ -82,7 +82,7 @@ export function reusedBlock(
 }
 
 function freeIn(owned: readonly Range[], busy: readonly Range[], wanted: Cidr): readonly Range[] {
-  return within(owned, rangeOf(wanted)).flatMap((range) => without(range, busy));
+  return within(owned, rangeOfCidr(wanted)).flatMap((range) => without(range, busy));
 }
 
 function isUseful(block: Range, wanted: Cidr): boolean {

@@ -8,7 +8,7 @@ import type { PeerKey } from "../base/host-id.ts";
 import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import { donatedBlock } from "./donation.ts";
 import type { IpamReply, IpamRequest } from "./ipam-types.ts";
-import { Outbox } from "./outbox.ts";
+import { IpamOutbox } from "./outbox.ts";
 import { alignedBlocks, isWithinAny } from "./range.ts";
 import { SpaceRequests } from "./space-request.ts";
 import { divide, takeOver } from "./testing/started-world.ts";
@@ -121,7 +121,7 @@ describe("no address is left", () => {
       free: 10,
       present: true,
     }));
-    const outbox = new Outbox();
+    const outbox = new IpamOutbox();
     const spaceRequests = new SpaceRequests(outbox);
     const meshId = new Uint8Array(16);
     const no = { gave: false, inUse: false, busy: false, holder: "" };
@@ -142,7 +142,7 @@ describe("no address is left", () => {
   it("is not delayed by a host that does not answer", () => {
     const [silent, other] = ["a", "b"].map((digit) => digit.repeat(64) as PeerKey);
     const donors = [silent, other].map((key, i) => ({ key: key as PeerKey, free: 9 - i, present: true }));
-    const outbox = new Outbox();
+    const outbox = new IpamOutbox();
     const spaceRequests = new SpaceRequests(outbox);
     const move = (now: number) => {
       spaceRequests.search(now, range, donors, new Uint8Array(16));

@@ -9,7 +9,7 @@ import type { Millis } from "../base/time.ts";
 import { usedByOwner } from "./allocator.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
 import type { AddressExplanation, AddressState, ClaimExplanation, PeerExplanation } from "./ipam-types.ts";
-import type { Claim } from "./ownership.ts";
+import type { RangeClaim } from "./ownership.ts";
 import { contains, sizeOf } from "./range.ts";
 import { usedIn, versionStep } from "./record.ts";
 import type { Replica } from "./replica.ts";
@@ -65,7 +65,15 @@ export function explainPeer({ replica }: ExplanationParts, key: PeerKey): PeerEx
   };
 }
 
-function claimsExplained({ owners, start, end, epoch, version, author, gift }: Claim): readonly ClaimExplanation[] {
+function claimsExplained({
+  owners,
+  start,
+  end,
+  epoch,
+  version,
+  author,
+  gift,
+}: RangeClaim): readonly ClaimExplanation[] {
   return owners.map((peer) => {
     const isTaken = epoch > 0 && version === 1;
     const tokenKind = version % versionStep === 0 ? "gift" : "confirmed";

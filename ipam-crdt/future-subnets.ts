@@ -3,7 +3,7 @@
  * Until that network exists, its addresses belong to the default network, so a confined host may ask for them.
  */
 import { type Cidr, cidrSize } from "../base/address.ts";
-import { overlaps, type Range, rangeOf, sizeOf, within } from "./range.ts";
+import { overlaps, type Range, rangeOfCidr, sizeOf, within } from "./range.ts";
 
 /** This is not a power of two, so that the owner of one whole block always has something to spare. */
 const keptShare = 1 / 5;
@@ -29,7 +29,7 @@ export function spareForConfined(
   const size = cidrSize(subnetPrefixLength(range));
   if (size < subnetSizeMin) return offered;
   const kept = Math.ceil(keptShare * size);
-  const separate = granted.flatMap(({ subnet }) => (subnet.prefixLength > 0 ? rangeOf(subnet) : []));
+  const separate = granted.flatMap(({ subnet }) => (subnet.prefixLength > 0 ? rangeOfCidr(subnet) : []));
   const subnets = Array.from({ length: cidrSize(range.prefixLength) / size }, (_, at) => {
     const start = range.address + at * size;
     return { start, end: start + size };

@@ -9,7 +9,7 @@ import { failed, ok, type Result } from "../base/error.ts";
 import { ipam } from "../base/generated/ipam-crdt.js";
 import { keyBytes, type PeerKey, peerKeyOf } from "../base/host-id.ts";
 import type { Crypto } from "../crypto/crypto.ts";
-import { type Range, rangeOf } from "./range.ts";
+import { type Range, rangeOfCidr } from "./range.ts";
 import { genesisBytesMax, meshIdLength } from "./wire.ts";
 
 const ipv6PrefixLength = 12;
@@ -54,7 +54,7 @@ export function decodeGenesis(crypto: Crypto, bytes: Uint8Array): Result<Genesis
 
 function genesisOf(crypto: Crypto, fields: Pick<Genesis, "mode" | "cidr" | "founder" | "bytes">): Genesis {
   const meshId = crypto.sha256(utf8Encode("weave mesh id v2\0"), fields.bytes).slice(0, meshIdLength);
-  return { ...fields, range: rangeOf(fields.cidr), ipv6Prefix: ulaPrefix(meshId), meshId };
+  return { ...fields, range: rangeOfCidr(fields.cidr), ipv6Prefix: ulaPrefix(meshId), meshId };
 }
 
 /**

@@ -10,14 +10,14 @@ import { expect, it } from "vitest";
 import { networkOf } from "../base/address.ts";
 import { toHex } from "../base/bytes.ts";
 import { seededRandom } from "../base/random.ts";
-import { identityOf } from "../crypto/identity.ts";
+import { deriveIdentity } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { encodeRecords } from "../gossip/signed-record.ts";
 import { newGenesis } from "./genesis.ts";
 import type { Authority } from "./ipam-types.ts";
-import { Outbox } from "./outbox.ts";
-import { type Claim, compareAge } from "./ownership.ts";
-import { alignedBlocks, contains, covers, isWithinAny, type Range, rangeOf, sizeOf, within } from "./range.ts";
+import { IpamOutbox } from "./outbox.ts";
+import { compareClaimAge, type RangeClaim } from "./ownership.ts";
+import { alignedBlocks, contains, covers, isWithinAny, type Range, rangeOfCidr, sizeOf, within } from "./range.ts";
 import { ownerId, type RingContent, type RingRecord, versionStep } from "./record.ts";
 import { Replica } from "./replica.ts";
 import { Ring } from "./ring.ts";
@@ -26,7 +26,7 @@ import { allAdmins } from "./testing/roles.ts";
 import { MemoryDisk } from "./testing/world.ts";
 
 /** The first two are admins, the last one lies. */
-const identities = Array.from({ length: 5 }, (_, i) => identityOf(crypto, seededRandom(i).bytes(32)));
+const identities = Array.from({ length: 5 }, (_, i) => deriveIdentity(crypto, seededRandom(i).bytes(32)));
 const keys = identities.map(({ key }) => key);
 const honest = identities.slice(0, -1);
 const liar = honest.length;
@@ -107,12 +107,12 @@ type Step = typeof step extends fc.Arbitrary<infer T> ? T : never;
 
 class Mesh {
   readonly replicas = honest.map((identity) => {
-    const replica = new Replica({ crypto, durable: new MemoryDisk(), authority }, identity, new Outbox());
+    const replica = new Replica({ crypto, durable: new MemoryDisk(), authority }, identity, new IpamOutbox());
     replica.adopt(genesis);
     replica.merge(genesis.founder, firstTokens);
     return replica;
   });
-  readonly admins = this.replicas.slice(0, 2).map((replica) => new RingAdmin(replica, new Outbox(), () => {}));
+  readonly admins = this.replicas.slice(0, 2).map((replica) => new RingAdmin(replica, new IpamOutbox(), () => {}));
   /** The owner of each address. `liar` includes addresses that were the liar's since the last `settle`. */
   readonly owners = addresses.map((address) => shares.findIndex((share) => contains(share, address)));
   #now = 0;
@@ -121,14 +121,14 @@ class Mesh {
     return this.replicas[index] as Replica;
   }
 
-  claimOf(address: number, index = 0): Claim {
-    return this.at(index).ownership?.claims.find((one) => contains(one, address)) as Claim;
+  claimOf(address: number, index = 0): RangeClaim {
+    return this.at(index).ownership?.claims.find((one) => contains(one, address)) as RangeClaim;
   }
 
   /** Those that the first admin has. */
   transfers(kind: "token" | "gift"): readonly (RingRecord & Range)[] {
     return [...(this.at(0).ring?.records.records() ?? [])].flatMap((record) =>
-      record.value.kind === kind ? [{ ...record, ...rangeOf(record.value.prefix) }] : [],
+      record.value.kind === kind ? [{ ...record, ...rangeOfCidr(record.value.prefix) }] : [],
     );
   }
 
@@ -136,7 +136,7 @@ class Mesh {
     switch (one.kind) {
       case "give": {
         const giver = this.at(one.from);
-        const blocks = giver.owned().flatMap(alignedBlocks).map(rangeOf);
+        const blocks = giver.owned().flatMap(alignedBlocks).map(rangeOfCidr);
         const block = blocks[one.which % Math.max(1, blocks.length)];
         if (!block) return;
         // All of it, or a half.
@@ -205,7 +205,7 @@ class Mesh {
     for (const [at, owner] of this.owners.entries()) {
       const claim = this.claimOf(range.address + at);
       // An honest gift that the liar made void counts again if its author gets the address: `give` does not model that.
-      const isPromised = gifts.some((gift) => contains(gift, range.address + at) && compareAge(gift, claim) > 0);
+      const isPromised = gifts.some((gift) => contains(gift, range.address + at) && compareClaimAge(gift, claim) > 0);
       if (owner === liar && claim.owners.length === 1 && !isPromised)
         this.owners[at] = keys.indexOf(claim.owners[0] as (typeof keys)[number]);
     }
@@ -236,7 +236,7 @@ class Mesh {
   checkConfirmed(): void {
     expect(this.at(0).ownership?.claims.filter(({ gift, owners }) => gift && owners.length === 1)).toEqual([]);
     for (const gift of this.transfers("gift")) {
-      const isSplit = this.transfers("token").some((token) => covers(gift, token) && compareAge(token, gift) > 0);
+      const isSplit = this.transfers("token").some((token) => covers(gift, token) && compareClaimAge(token, gift) > 0);
       if (gift.author === keys[liar] || isSplit) continue;
       expect(this.owners.slice(gift.start - range.address, gift.end - range.address)).toContain(liar);
     }
@@ -273,7 +273,9 @@ function givenIn(mesh: Mesh, one: Step): readonly number[] {
   const before = claims();
   mesh.play(one);
   const after = claims();
-  return addresses.filter((_, i) => one.kind === "give" && compareAge(before[i] as Claim, after[i] as Claim) !== 0);
+  return addresses.filter(
+    (_, i) => one.kind === "give" && compareClaimAge(before[i] as RangeClaim, after[i] as RangeClaim) !== 0,
+  );
 }
 
 it("an address stays with its honest owner from the moment that the only active admin has a token for it", () => {

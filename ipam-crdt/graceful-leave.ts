@@ -11,7 +11,7 @@ import type { PeerKey } from "../base/host-id.ts";
 import { type Millis, never } from "../base/time.ts";
 import { mayOwn } from "./address-rights.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
-import type { Outbox } from "./outbox.ts";
+import type { IpamOutbox } from "./outbox.ts";
 import { sizeOf } from "./range.ts";
 import type { Replica } from "./replica.ts";
 
@@ -27,7 +27,7 @@ const handOverNumber = 1;
 export class GracefulLeave {
   readonly #replica: Replica;
   readonly #assigned: AssignedAddresses;
-  readonly #outbox: Outbox;
+  readonly #outbox: IpamOutbox;
   #requests: number[] = [];
   /** Peers that were asked to be the heir, and their answers. */
   readonly #asked = new Map<PeerKey, "silent" | "leaves">();
@@ -42,7 +42,7 @@ export class GracefulLeave {
   #wakeAt: Millis = never;
   left = false;
 
-  constructor(replica: Replica, assigned: AssignedAddresses, outbox: Outbox) {
+  constructor(replica: Replica, assigned: AssignedAddresses, outbox: IpamOutbox) {
     this.#replica = replica;
     this.#assigned = assigned;
     this.#outbox = outbox;

@@ -7,15 +7,15 @@ import { describe, expect, it } from "vitest";
 import { type Cidr, parseCidr } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { randomBelow, seededRandom } from "../base/random.ts";
-import { type Identity, identityOf } from "../crypto/identity.ts";
+import { deriveIdentity, type Identity } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { AssignedAddresses } from "./assigned-addresses.ts";
 import { donatedBlock } from "./donation.ts";
 import { newGenesis } from "./genesis.ts";
 import { heirAmong } from "./graceful-leave.ts";
-import { Outbox } from "./outbox.ts";
+import { IpamOutbox } from "./outbox.ts";
 import { alignedBlocks, sizeOf } from "./range.ts";
-import { Reconciler } from "./reconcile.ts";
+import { RingReconciler } from "./reconcile.ts";
 import { Replica } from "./replica.ts";
 import { RingAdmin } from "./ring-admin.ts";
 import { Roles } from "./testing/roles.ts";
@@ -30,13 +30,13 @@ class Mesh {
   readonly disk = new MemoryDisk();
   readonly present = new Map<PeerKey, Identity>();
   readonly #random = seededRandom(5);
-  readonly #outbox = new Outbox();
+  readonly #outbox = new IpamOutbox();
   readonly #roles = new Roles();
   /** The only admin. */
   readonly founder = this.#admit();
   readonly #acting: Identity = { ...this.founder };
   readonly replica = new Replica({ crypto, durable: this.disk, authority: this.#roles }, this.#acting, this.#outbox);
-  readonly #reconciler = new Reconciler(this.replica, new AssignedAddresses(new Outbox()));
+  readonly #reconciler = new RingReconciler(this.replica, new AssignedAddresses(new IpamOutbox()));
   readonly #ringAdmin = new RingAdmin(this.replica, this.#outbox, (...args) => this.#reconciler.takeOver(...args));
   #now = 0;
 
@@ -46,7 +46,7 @@ class Mesh {
   }
 
   #admit(): Identity {
-    const host = identityOf(crypto, this.#random.bytes(32));
+    const host = deriveIdentity(crypto, this.#random.bytes(32));
     this.#roles.admitted.add(host.key);
     this.present.set(host.key, host);
     return host;

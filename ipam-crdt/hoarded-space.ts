@@ -7,8 +7,8 @@ import { type Cidr, formatCidr } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { type Millis, never } from "../base/time.ts";
 import { choosableCount } from "./address-checks.ts";
-import type { Outbox } from "./outbox.ts";
-import { alignedBlocks, joined, overlapping, type Range, rangeOf, sizeOf, within, without } from "./range.ts";
+import type { IpamOutbox } from "./outbox.ts";
+import { alignedBlocks, mergeRanges, overlapping, type Range, rangeOfCidr, sizeOf, within, without } from "./range.ts";
 import type { Replica } from "./replica.ts";
 
 /** A network is short of addresses if its reachable hosts have fewer free ones than this, and than the hoarder has. */
@@ -32,12 +32,12 @@ interface Hoard {
 
 export class HoardedSpace {
   readonly #replica: Replica;
-  readonly #outbox: Outbox;
+  readonly #outbox: IpamOutbox;
   /** When each shortage was first seen, by subnet. */
   #shortSince: ReadonlyMap<string, Millis> = new Map();
   #settledAt: Millis = never;
 
-  constructor(replica: Replica, outbox: Outbox) {
+  constructor(replica: Replica, outbox: IpamOutbox) {
     this.#replica = replica;
     this.#outbox = outbox;
   }
@@ -84,11 +84,11 @@ export class HoardedSpace {
     const owners = new Set(ownership?.claims.flatMap((claim) => claim.owners));
     const hosts = Array.from(members.union(owners), (peer) => ({ peer, usable: this.#replica.usableBy(peer) }));
     return separateNetworks.flatMap(({ subnet }) => {
-      const window = rangeOf(subnet);
+      const window = rangeOfCidr(subnet);
       const outsiders = hosts.filter(({ usable }) => usable && overlapping(usable, window).length === 0);
       const claims = overlapping(ownership?.claims ?? [], window);
       const hoards = outsiders.flatMap(({ peer: host }) => {
-        const ranges = joined(
+        const ranges = mergeRanges(
           within(
             claims.filter(({ owners }) => owners.includes(host)),
             window,
@@ -114,18 +114,18 @@ export class HoardedSpace {
     const { identity, ownership } = this.#replica;
     // The host's containers keep their addresses in case the confinement is undone. But the host can claim to use every
     // address, so its word counts only if it leaves at least half of them.
-    const unused = this.#unused(host, ranges, rangeOf(subnet));
+    const unused = this.#unused(host, ranges, rangeOfCidr(subnet));
     const blocks = (2 * sizeOf(unused) >= sizeOf(ranges) ? unused : ranges)
       .flatMap((range) => [...without(range, ownership?.disputes ?? []), ...within(ownership?.disputes ?? [], range)])
       .flatMap(alignedBlocks)
-      .map(rangeOf)
+      .map(rangeOfCidr)
       .slice(0, room);
     for (const block of blocks) {
       // A disputed block goes to the other claimant, whose containers may use it.
       const rival = overlapping(ownership?.disputes ?? [], block)[0]?.owners.find((owner) => owner !== host);
       this.#replica.assign([block], rival ?? identity.key, 0, ownership?.claims);
     }
-    this.#replica.settling = joined([...this.#replica.settling, ...blocks]);
+    this.#replica.settling = mergeRanges([...this.#replica.settling, ...blocks]);
     this.#settledAt = now + settleMs + 2 * this.#outbox.roundTripMs;
     this.#outbox.event("info", "space-taken-over", { from: host, addresses: sizeOf(blocks) });
     return blocks.length;

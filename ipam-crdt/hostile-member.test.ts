@@ -7,12 +7,12 @@ import { concatBytes } from "../base/bytes.ts";
 import { keyBytes, type PeerKey, peerKeyOf } from "../base/host-id.ts";
 import type { DurableState } from "../base/machine.ts";
 import { randomBelow, seededRandom } from "../base/random.ts";
-import { type Identity, identityOf } from "../crypto/identity.ts";
+import { deriveIdentity, type Identity } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { RecordSet } from "../gossip/record-set.ts";
 import { encodeRecords, signRecord } from "../gossip/signed-record.ts";
 import { decodeGenesis, type Genesis, newGenesis } from "./genesis.ts";
-import { type Claim, ownershipOf } from "./ownership.ts";
+import { computeOwnership, type RangeClaim } from "./ownership.ts";
 import type { RingContent, RingRecord } from "./record.ts";
 import { encodeContent, ringKind, ringKindName } from "./record.ts";
 import { genesisKey } from "./replica.ts";
@@ -22,7 +22,7 @@ import { addressIn, allocated, divided, eject, range, small, started, takeOver }
 import { MemoryDisk, type World, type WorldNode } from "./testing/world.ts";
 import { encodeRingDelta } from "./wire.ts";
 
-const member = identityOf(crypto, seededRandom(77).bytes(32));
+const member = deriveIdentity(crypto, seededRandom(77).bytes(32));
 const invented = (at: number): PeerKey =>
   peerKeyOf(concatBytes(keyBytes(member.key).subarray(0, 4), Uint8Array.of(at >> 8, at), new Uint8Array(26)));
 const token = (address: number, prefixLength: number, owner: PeerKey): RingContent => ({
@@ -75,8 +75,10 @@ test("a hundred thousand rivals inside one token are joined without an exception
       id,
     }) as RingRecord;
   const narrow = Array.from({ length: 100_000 }, (_, at) => tokenOf(range.address + 2 * at, 32, "a"));
-  const { claims } = ownershipOf(genesis, [...narrow, tokenOf(range.address, 14, "z")]);
-  expect(claims.every((claim: Claim, i) => i === 0 || claim.start >= (claims[i - 1] as Claim).end)).toBe(true);
+  const { claims } = computeOwnership(genesis, [...narrow, tokenOf(range.address, 14, "z")]);
+  expect(claims.every((claim: RangeClaim, i) => i === 0 || claim.start >= (claims[i - 1] as RangeClaim).end)).toBe(
+    true,
+  );
   expect(claims.length).toBeGreaterThan(150_000);
 });
 
@@ -278,7 +280,7 @@ test("a host that joins later gets those tokens of a dismissed admin that no oth
 });
 
 test("members that fill the ring with high epochs displace no token of an admin", () => {
-  const [founder, ...members] = [1, 2, 3].map((seed) => identityOf(crypto, new Uint8Array(32).fill(seed)));
+  const [founder, ...members] = [1, 2, 3].map((seed) => deriveIdentity(crypto, new Uint8Array(32).fill(seed)));
   const authority = new Roles();
   authority.appointed.add(founder!.key);
   for (const { key } of [founder!, ...members]) authority.admitted.add(key);

@@ -175,10 +175,10 @@ export type IpamOutput =
   | EventOutput;
 
 /** In a routed mesh: the owners of all addresses, according to the current ring. */
-export interface Ownership {
+export interface RoutedOwnership {
   readonly self: PeerKey;
   readonly range: Cidr;
-  /** Each host's ranges, sorted, with exclusive ends. A disputed range is listed for one claimant (`holdersOf`). */
+  /** Each host's ranges, sorted, with exclusive ends. A disputed range is listed for one claimant (`routedRangesByHost`). */
   readonly owned: ReadonlyMap<PeerKey, readonly Range[]>;
   /** The peers that are reachable, or whose datapath still answers, including this host. */
   readonly present: ReadonlySet<PeerKey>;
@@ -297,7 +297,7 @@ export interface IpamStatus {
 }
 
 /** How `peer` became the owner of a range of addresses. */
-export type Origin =
+export type OwnershipOrigin =
   | { readonly kind: "founder"; readonly peer: PeerKey }
   /** The admin `from` gave the addresses: as a donation, as a hand-over, or to end a dispute. */
   | { readonly kind: "gift"; readonly from: PeerKey; readonly peer: PeerKey }
@@ -311,7 +311,7 @@ export type Origin =
 export interface ClaimExplanation {
   readonly owner: PeerKey;
   readonly range: Range;
-  readonly origin: Origin;
+  readonly origin: OwnershipOrigin;
 }
 
 export type AddressState =

@@ -6,7 +6,7 @@ import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import type { IpamReply } from "./ipam-types.ts";
 import { addressIn, allocated, divided, range, small, started, takeOver } from "./testing/started-world.ts";
 import { World } from "./testing/world.ts";
-import { encodeMessage } from "./wire.ts";
+import { encodeIpamMessage } from "./wire.ts";
 
 describe("founding", () => {
   /** Hosts that wait for a ring. The first is an admin. */
@@ -204,7 +204,7 @@ it("a space request of a peer that is not there gets nothing", () => {
   const world = divided(2, small);
   world.runFor(20_000);
   const owner = world.node(0);
-  const payload = encodeMessage(owner.ipam?.status().meshId, { kind: "space-request", number: 1, ...small });
+  const payload = encodeIpamMessage(owner.ipam?.status().meshId, { kind: "space-request", number: 1, ...small });
   const leftAfter = (source: PeerKey) => {
     world.step(owner, { kind: "unicast", source, payload });
     return owner.ipam?.status().owners.find(({ key }) => key === owner.identity.key)?.addresses;

@@ -21,16 +21,16 @@ import { AssignedAddresses } from "./assigned-addresses.ts";
 import { type Genesis, newGenesis } from "./genesis.ts";
 import { GracefulLeave } from "./graceful-leave.ts";
 import { HoardedSpace } from "./hoarded-space.ts";
-import type { IpamInput, IpamOptions, IpamOutput, IpamState, IpamStatus, Ownership } from "./ipam-types.ts";
+import type { IpamInput, IpamOptions, IpamOutput, IpamState, IpamStatus, RoutedOwnership } from "./ipam-types.ts";
 import { Messages } from "./messages.ts";
-import { Outbox } from "./outbox.ts";
-import { holdersOf, type Ownership as RingOwnership } from "./ownership.ts";
-import { Reconciler } from "./reconcile.ts";
+import { IpamOutbox } from "./outbox.ts";
+import { type RingOwnership, routedRangesByHost } from "./ownership.ts";
+import { RingReconciler } from "./reconcile.ts";
 import { Replica, type ReplicaDeps } from "./replica.ts";
 import { RingAdmin } from "./ring-admin.ts";
 import { ringChannel } from "./ring-channel.ts";
 import { SpaceRequests } from "./space-request.ts";
-import { statusOf } from "./status.ts";
+import { ipamStatusOf } from "./status.ts";
 import { StoreCheck } from "./store-check.ts";
 
 export interface IpamDeps extends ReplicaDeps {
@@ -57,7 +57,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   readonly #options: IpamOptions;
   readonly #deps: IpamDeps;
   readonly #self: PeerKey;
-  readonly #outbox = new Outbox();
+  readonly #outbox = new IpamOutbox();
   readonly #replica: Replica;
   readonly #assigned: AssignedAddresses;
   readonly #ringAdmin: RingAdmin;
@@ -65,7 +65,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   readonly #storeCheck: StoreCheck;
   readonly #spaceRequests: SpaceRequests;
   readonly #allocator: Allocator;
-  readonly #reconciler: Reconciler;
+  readonly #reconciler: RingReconciler;
   readonly #gracefulLeave: GracefulLeave;
   readonly #messages: Messages;
   #started = false;
@@ -78,7 +78,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   #dueOwners: readonly PeerKey[] = [];
   /** Whether the ring came from other hosts in this launch, and not every member has been asked for its records. */
   #hasAdoptedRing = false;
-  #ownership: (Ownership & { readonly ring: RingOwnership }) | undefined;
+  #ownership: (RoutedOwnership & { readonly ring: RingOwnership }) | undefined;
 
   constructor(deps: IpamDeps, options: IpamOptions) {
     this.#options = options;
@@ -102,7 +102,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
       nameOf: deps.labelOf,
       random: deps.random,
     });
-    this.#reconciler = new Reconciler(this.#replica, this.#assigned);
+    this.#reconciler = new RingReconciler(this.#replica, this.#assigned);
     this.#gracefulLeave = new GracefulLeave(this.#replica, this.#assigned, this.#outbox);
     this.#messages = new Messages({
       replica: this.#replica,
@@ -199,7 +199,7 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   }
 
   status(): IpamStatus {
-    return statusOf({
+    return ipamStatusOf({
       now: this.#now,
       state: this.#state(),
       isCautious: this.#storeCheck.isCautious,
@@ -270,13 +270,13 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
    * Returns the owners of all addresses, for the routes of a routed mesh. Undefined in a bridged mesh or without a
    * ring. The same object is returned until the owners or the present peers change.
    */
-  ownership(): Ownership | undefined {
+  ownership(): RoutedOwnership | undefined {
     const { genesis, ownership: ring } = this.#replica.ring ?? {};
     if (genesis?.mode !== "routed" || !ring) return undefined;
     const present = this.#present;
     if (this.#ownership?.ring !== ring || this.#ownership.present !== present) {
       const { idOf } = this.#deps;
-      const owned = holdersOf(ring, this.#self);
+      const owned = routedRangesByHost(ring, this.#self);
       this.#ownership = { ring, self: this.#self, range: genesis.cidr, owned, present, idOf };
     }
     return this.#ownership;

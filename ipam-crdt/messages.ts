@@ -17,12 +17,12 @@ import { cautiousBlock, donatedBlock, ephemeralGiftMax, reusedBlock } from "./do
 import { spareForConfined } from "./future-subnets.ts";
 import { decodeGenesis, type Genesis } from "./genesis.ts";
 import type { GracefulLeave } from "./graceful-leave.ts";
-import type { Outbox } from "./outbox.ts";
-import { alignedBlocks, joined, overlaps, type Range, rangeOf, within, without } from "./range.ts";
+import type { IpamOutbox } from "./outbox.ts";
+import { alignedBlocks, mergeRanges, overlaps, type Range, rangeOfCidr, within, without } from "./range.ts";
 import type { Replica } from "./replica.ts";
 import type { SpaceRequests } from "./space-request.ts";
 import type { StoreCheck } from "./store-check.ts";
-import { decodeMessage, decodeRingDelta, type KnownMessage, type Message } from "./wire.ts";
+import { decodeIpamMessage, decodeRingDelta, type IpamMessage, type KnownMessage } from "./wire.ts";
 
 /** A peer gets at most two answers about records in this time: one to find where the rings differ, one with records. */
 const answerSpacingMs: Millis = 200;
@@ -35,7 +35,7 @@ const emptyAnswer = { kind: "record-answer", records: none, digest: none, part: 
 export interface MessagesParts {
   readonly replica: Replica;
   readonly assigned: AssignedAddresses;
-  readonly outbox: Outbox;
+  readonly outbox: IpamOutbox;
   readonly storeCheck: StoreCheck;
   readonly spaceRequests: SpaceRequests;
   readonly gracefulLeave: GracefulLeave;
@@ -46,7 +46,7 @@ export interface MessagesParts {
   adopt(genesis: Genesis): boolean;
 }
 
-type Of<K extends Message["kind"]> = Extract<Message, { readonly kind: K }>;
+type Of<K extends IpamMessage["kind"]> = Extract<IpamMessage, { readonly kind: K }>;
 
 export class Messages {
   /**
@@ -95,7 +95,7 @@ export class Messages {
   /** Handles a unicast that gossip delivered on the channel `ipam`. */
   unicast(now: Millis, from: PeerKey, payload: Uint8Array): void {
     const { replica, outbox } = this.#parts;
-    const decoded = decodeMessage(payload);
+    const decoded = decodeIpamMessage(payload);
     if (!decoded.ok) {
       outbox.event("warn", "message-malformed", { source: from, reason: decoded.error });
       return;
@@ -147,7 +147,7 @@ export class Messages {
     this.#parts.replica.merge(source, records);
   }
 
-  #message(now: Millis, from: PeerKey, message: Message): void {
+  #message(now: Millis, from: PeerKey, message: IpamMessage): void {
     const { replica, spaceRequests, gracefulLeave } = this.#parts;
     switch (message.kind) {
       case "space-request":
@@ -187,7 +187,7 @@ export class Messages {
     const answer = { kind: "space-answer", number, records: none, inUse: false, busy: false, holder: "" } as const;
     const mayGive = storeCheck.mayGive && replica.mayGiveMore && this.#present.has(from);
     if (!replica.ring || !mayGive) return { ...answer, busy: true };
-    const wanted = rangeOf({ address, prefixLength });
+    const wanted = rangeOfCidr({ address, prefixLength });
     const terms = replica.authority.termsOf(from);
     const allowed = replica.usableParts(from, [wanted]);
     if (gracefulLeave.left || allowed.length === 0) return answer;
@@ -233,7 +233,7 @@ export class Messages {
 
   #noteReturned(ranges: readonly Range[]): void {
     const added = ranges.flatMap((range) => without(range, this.#returned));
-    this.#returned = joined([...this.#returned, ...added]);
+    this.#returned = mergeRanges([...this.#returned, ...added]);
   }
 
   #recordQuestion(now: Millis, from: PeerKey, { number, digest }: Of<"record-question">): void {

@@ -12,12 +12,12 @@ import type { AddressOwners } from "./address-owners.ts";
 import type { IpamOutput, IpamReply } from "./ipam-types.ts";
 import type { RingRecord } from "./record.ts";
 import type { Ring } from "./ring.ts";
-import { encodeMessage, encodeRingDelta, type KnownMessage } from "./wire.ts";
+import { encodeIpamMessage, encodeRingDelta, type KnownMessage } from "./wire.ts";
 
 /** The number of records in one broadcast, which keeps it far below the size limit of a gossip payload. */
 const recordsPerDelta = 256;
 
-export class Outbox {
+export class IpamOutbox {
   /** How long any host may take to answer a message, as of this step. It is added to timeouts. */
   roundTripMs: Millis = 0;
   #writes = new Map<string, DurableWrite>();
@@ -36,7 +36,7 @@ export class Outbox {
   }
 
   message(to: PeerKey, meshId: Uint8Array | undefined, message: KnownMessage): void {
-    this.#rest.push({ kind: "unicast", to, payload: encodeMessage(meshId, message) });
+    this.#rest.push({ kind: "unicast", to, payload: encodeIpamMessage(meshId, message) });
   }
 
   reply(request: number, reply: IpamReply): void {

@@ -20,10 +20,19 @@ import type { PeerKey } from "../base/host-id.ts";
 import { replaceRange } from "../base/lists.ts";
 import { getOrCreate } from "../base/maps.ts";
 import type { Genesis } from "./genesis.ts";
-import { firstEndingAfter, joined, overlapping, type Range, rangeOf, sizeOf, within, without } from "./range.ts";
+import {
+  firstEndingAfter,
+  mergeRanges,
+  overlapping,
+  type Range,
+  rangeOfCidr,
+  sizeOf,
+  within,
+  without,
+} from "./range.ts";
 import { type Gift, isTransfer, type RingRecord, versionStep } from "./record.ts";
 
-export interface Claim extends Range {
+export interface RangeClaim extends Range {
   /** The hosts that own the range. If there are several, they dispute it. */
   readonly owners: readonly PeerKey[];
   readonly epoch: number;
@@ -37,10 +46,10 @@ export interface Claim extends Range {
   readonly gift: RingRecord | undefined;
 }
 
-export interface Ownership {
+export interface RingOwnership {
   /** The claims, sorted and disjoint. Together they cover the mesh's whole range. */
-  readonly claims: readonly Claim[];
-  readonly disputes: readonly Claim[];
+  readonly claims: readonly RangeClaim[];
+  readonly disputes: readonly RangeClaim[];
   /** Each owner's undisputed ranges, sorted, with adjacent ranges merged. */
   readonly owned: ReadonlyMap<PeerKey, readonly Range[]>;
   /**
@@ -50,21 +59,23 @@ export interface Ownership {
   readonly provenGifts: readonly RingRecord[];
 }
 
-export function ownershipOf({ range, founder }: Genesis, tokens: readonly RingRecord[]): Ownership {
-  const claims: Claim[] = [{ ...range, owners: [founder], epoch: 0, version: 0, author: undefined, gift: undefined }];
+export function computeOwnership({ range, founder }: Genesis, tokens: readonly RingRecord[]): RingOwnership {
+  const claims: RangeClaim[] = [
+    { ...range, owners: [founder], epoch: 0, version: 0, author: undefined, gift: undefined },
+  ];
   // Among records of equal epoch and version, admins' tokens come before members' gifts, and the longest prefix comes
   // last. So a token overlaps at most one claim of the same epoch and version.
   const prefixLength = ({ value }: RingRecord) => (isTransfer(value) ? value.prefix.prefixLength : 0);
   const rank = ({ value }: RingRecord) => (value.kind === "token" ? 0 : 1);
   const byAge = tokens.toSorted(
-    (a, b) => compareAge(a, b) || rank(a) - rank(b) || prefixLength(a) - prefixLength(b) || (a.id < b.id ? -1 : 1),
+    (a, b) => compareClaimAge(a, b) || rank(a) - rank(b) || prefixLength(a) - prefixLength(b) || (a.id < b.id ? -1 : 1),
   );
   const provenGifts = new Set<RingRecord>();
   for (const record of byAge) {
     const { value, epoch, version, author } = record;
     if (value.kind === "gift") give(claims, record, value, provenGifts);
     if (value.kind !== "token") continue;
-    const claim = { ...rangeOf(value.prefix), owners: [value.owner], epoch, version, author, gift: undefined };
+    const claim = { ...rangeOfCidr(value.prefix), owners: [value.owner], epoch, version, author, gift: undefined };
     for (const gift of contradictedGifts(claims, claim)) provenGifts.delete(gift);
     overlay(claims, claim);
   }
@@ -72,7 +83,7 @@ export function ownershipOf({ range, founder }: Genesis, tokens: readonly RingRe
   const undisputed = claims.filter(({ owners }) => owners.length === 1);
   const owned = new Map<PeerKey, readonly Range[]>();
   for (const [owner, parts] of Map.groupBy(undisputed, ({ owners }) => owners[0] as PeerKey))
-    owned.set(owner, joined(parts.map(({ start, end }) => ({ start, end }))));
+    owned.set(owner, mergeRanges(parts.map(({ start, end }) => ({ start, end }))));
   return { claims, disputes, owned, provenGifts: [...provenGifts] };
 }
 
@@ -80,13 +91,13 @@ export function ownershipOf({ range, founder }: Genesis, tokens: readonly RingRe
  * Applies a member's transfer (a gift) to `claims`. It moves the addresses that the gift's author owns. Addresses that
  * the author gave twice become disputed.
  */
-function give(claims: Claim[], gift: RingRecord, { prefix, owner }: Gift, provenGifts: Set<RingRecord>): void {
+function give(claims: RangeClaim[], gift: RingRecord, { prefix, owner }: Gift, provenGifts: Set<RingRecord>): void {
   const { epoch, version, author } = gift;
-  const given = rangeOf(prefix);
+  const given = rangeOfCidr(prefix);
   const below = overlapping(claims, given);
   let proven = 0;
   const parts = below.flatMap((old) => {
-    const isOwner = old.owners.includes(author) && compareAge(old, gift) < 0;
+    const isOwner = old.owners.includes(author) && compareClaimAge(old, gift) < 0;
     if (!isOwner && old.gift?.author !== author) return [old];
     if (!isOwner && old.gift) provenGifts.delete(old.gift);
     const owners = [...new Set([...old.owners.filter((key) => key !== author), owner])].toSorted();
@@ -103,7 +114,7 @@ function give(claims: Claim[], gift: RingRecord, { prefix, owner }: Gift, proven
  * less than `versionStep` below the token's. Confirming such a gift would create a second token that competes with this
  * one.
  */
-function contradictedGifts(claims: readonly Claim[], token: Claim): readonly RingRecord[] {
+function contradictedGifts(claims: readonly RangeClaim[], token: RangeClaim): readonly RingRecord[] {
   return overlapping(claims, token).flatMap(({ gift, epoch, version, owners }) => {
     const isSameStep = epoch === token.epoch && token.version - version < versionStep;
     return gift && isSameStep && owners[0] !== token.owners[0] ? [gift] : [];
@@ -115,7 +126,10 @@ function inOrder(a: Range, b: Range): number {
 }
 
 /** Compares by epoch, then by version. The result is positive if `a` is newer than `b`, and zero if they are equal. */
-export function compareAge(a: Pick<Claim, "epoch" | "version">, b: Pick<Claim, "epoch" | "version">): number {
+export function compareClaimAge(
+  a: Pick<RangeClaim, "epoch" | "version">,
+  b: Pick<RangeClaim, "epoch" | "version">,
+): number {
   return a.epoch - b.epoch || a.version - b.version;
 }
 
@@ -123,11 +137,11 @@ export function compareAge(a: Pick<Claim, "epoch" | "version">, b: Pick<Claim, "
  * Applies the claim `next`, from an admin's token, to `claims`, none of which may be newer. Where a claim of the same
  * epoch and version names another owner, the addresses become disputed.
  */
-function overlay(claims: Claim[], next: Claim): void {
+function overlay(claims: RangeClaim[], next: RangeClaim): void {
   const below = overlapping(claims, next);
   const outside = below.flatMap((old) => without(old, [next]).map((part) => ({ ...old, ...part })));
   const disputed = below.flatMap((old) => {
-    const isRival = compareAge(old, next) === 0 && old.owners.some((owner) => !next.owners.includes(owner));
+    const isRival = compareClaimAge(old, next) === 0 && old.owners.some((owner) => !next.owners.includes(owner));
     const owners = [...new Set([...old.owners, ...next.owners])].toSorted();
     return isRival ? within([old], next).map((part) => ({ ...next, ...part, owners })) : [];
   });
@@ -145,15 +159,15 @@ function overlay(claims: Claim[], next: Claim): void {
  * the owner. Containers of both claimants may have a disputed address: a claimant routes it to itself, and all other
  * hosts route it to the first claimant.
  */
-export function holdersOf(
-  { owned, disputes }: Pick<Ownership, "owned" | "disputes">,
+export function routedRangesByHost(
+  { owned, disputes }: Pick<RingOwnership, "owned" | "disputes">,
   self: PeerKey,
-): Ownership["owned"] {
+): RingOwnership["owned"] {
   if (disputes.length === 0) return owned;
   const held = new Map([...owned].map(([key, ranges]): [PeerKey, Range[]] => [key, [...ranges]]));
   for (const { start, end, owners } of disputes) {
     const holder = owners.includes(self) ? self : (owners[0] as PeerKey);
     getOrCreate(held, holder, () => []).push({ start, end });
   }
-  return new Map([...held].map(([key, ranges]) => [key, joined(ranges)]));
+  return new Map([...held].map(([key, ranges]) => [key, mergeRanges(ranges)]));
 }

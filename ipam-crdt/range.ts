@@ -16,7 +16,7 @@ export interface Range {
   readonly end: number;
 }
 
-export function rangeOf(cidr: Cidr): Range {
+export function rangeOfCidr(cidr: Cidr): Range {
   const start = networkOf(cidr);
   return { start, end: start + cidrSize(cidr.prefixLength) };
 }
@@ -77,7 +77,7 @@ export function without(range: Range, holes: readonly Range[]): Range[] {
 }
 
 /** Sorts the ranges, and merges those that touch or overlap. */
-export function joined(ranges: readonly Range[]): Range[] {
+export function mergeRanges(ranges: readonly Range[]): Range[] {
   const result: Range[] = [];
   for (const range of ranges.toSorted((a, b) => a.start - b.start)) {
     const last = result.at(-1);

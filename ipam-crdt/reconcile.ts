@@ -9,15 +9,15 @@ import { areSameItems } from "../base/lists.ts";
 import type { Millis } from "../base/time.ts";
 import { mayOwn } from "./address-rights.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
-import { compareAge, type Ownership, ownershipOf } from "./ownership.ts";
+import { compareClaimAge, computeOwnership, type RingOwnership } from "./ownership.ts";
 import {
   alignedBlocks,
   contains,
   isWithinAny,
-  joined,
+  mergeRanges,
   overlapping,
   type Range,
-  rangeOf,
+  rangeOfCidr,
   within,
   without,
 } from "./range.ts";
@@ -27,12 +27,12 @@ import type { Replica } from "./replica.ts";
 /** The maximum number of disputes that one step resolves. The next step continues. */
 const yieldedMax = 64;
 
-export class Reconciler {
+export class RingReconciler {
   readonly #replica: Replica;
   readonly #assigned: AssignedAddresses;
-  #foreign: { readonly ownership: Ownership; readonly addresses: readonly Ipv4[] } | undefined;
+  #foreign: { readonly ownership: RingOwnership; readonly addresses: readonly Ipv4[] } | undefined;
   /** The ownership at the end of the last `repeatVoided`, which has nothing to do until the ownership changes. */
-  #repeatedIn: Ownership | undefined;
+  #repeatedIn: RingOwnership | undefined;
 
   constructor(replica: Replica, assigned: AssignedAddresses) {
     this.#replica = replica;
@@ -66,9 +66,9 @@ export class Reconciler {
     const kept = this.#ownedByVoidTokens(taken);
     const ours = taken.flatMap((claim) => without(claim, kept));
     // Merge with our own ranges into larger blocks, so that the number of tokens does not grow.
-    const blocks = joined([...this.#replica.owned(), ...ours])
+    const blocks = mergeRanges([...this.#replica.owned(), ...ours])
       .flatMap(alignedBlocks)
-      .map(rangeOf)
+      .map(rangeOfCidr)
       .filter((block) => overlapping(ours, block).length > 0);
     this.#replica.assign(blocks, self, number);
     const before = this.#replica.ownership?.claims;
@@ -94,14 +94,16 @@ export class Reconciler {
     );
     if (!ring || !voidTokens?.length) return [];
     const members = new Set(authority.members().map(({ peer }) => peer));
-    const { claims } = ownershipOf(ring.genesis, [...ring.records.records(), ...voidTokens]);
+    const { claims } = computeOwnership(ring.genesis, [...ring.records.records(), ...voidTokens]);
     return claims.flatMap((claim) => {
       const owner = claim.owners.find((key) => members.has(key));
       if (owner === undefined || owner === identity.key) return [];
       const blocks = within(taken, claim).flatMap(alignedBlocks);
       return blocks
-        .filter((prefix) => this.#replica.hasRoomFor(prefix) && mayOwn(this.#replica.usableBy(owner), rangeOf(prefix)))
-        .map((prefix) => ({ ...rangeOf(prefix), owner }));
+        .filter(
+          (prefix) => this.#replica.hasRoomFor(prefix) && mayOwn(this.#replica.usableBy(owner), rangeOfCidr(prefix)),
+        )
+        .map((prefix) => ({ ...rangeOfCidr(prefix), owner }));
     });
   }
 
@@ -124,7 +126,7 @@ export class Reconciler {
         .flatMap((range) => without(range, used))
         .flatMap(alignedBlocks)
         .filter((prefix) => this.#replica.hasRoomFor(prefix))
-        .map(rangeOf);
+        .map(rangeOfCidr);
       if (unused.length === 0) continue;
       this.#replica.assign(unused, first === self ? second : first, 0, claims);
       yielded++;
@@ -145,7 +147,7 @@ export class Reconciler {
     this.#replica.voided = voided.flatMap((claim) => {
       const { claims = [] } = this.#replica.ownership ?? {};
       const older = overlapping(claims, claim).filter(
-        (current) => areSameItems(current.owners, [identity.key]) && compareAge(current, claim) < 0,
+        (current) => areSameItems(current.owners, [identity.key]) && compareClaimAge(current, claim) < 0,
       );
       if (older.length === 0 || claim.owners.includes(identity.key)) return claim;
       // A key that only the dismissed admin admitted may be its invention.
@@ -203,7 +205,7 @@ export class Reconciler {
     if (!ring) return [];
     const { ownership } = ring;
     if (this.#foreign?.ownership !== ownership) {
-      const known: readonly Range[] = joined([...this.#replica.owned(), ...ownership.disputes]);
+      const known: readonly Range[] = mergeRanges([...this.#replica.owned(), ...ownership.disputes]);
       const addresses = [...this.#assigned.allocated()].filter(
         (address) => contains(ring.genesis.range, address) && !isWithinAny(known, address),
       );

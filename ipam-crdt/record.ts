@@ -18,13 +18,13 @@ import { decodeSafely, fromHex, toHex } from "../base/bytes.ts";
 import { failed, ok, type Result } from "../base/error.ts";
 import { ipam } from "../base/generated/ipam-crdt.js";
 import { keyBytes, type PeerKey } from "../base/host-id.ts";
-import { anyBytes, caseOf, encodeAs, keyField, listOf, numberIn, readCase } from "../base/wire-fields.ts";
+import { anyBytes, caseOf, encodeAs, keyField, listField, numberIn, readCase } from "../base/wire-fields.ts";
 import { rates } from "../gossip/budgets.ts";
 import type { RecordKind, RecordSet, RecordVersion, SignedRecord } from "../gossip/record-set.ts";
 import { compareAge, type Envelope } from "../gossip/signed-record.ts";
 import type { Genesis } from "./genesis.ts";
 import type { Authority } from "./ipam-types.ts";
-import { covers, rangeOf } from "./range.ts";
+import { covers, rangeOfCidr } from "./range.ts";
 import { hex8 } from "./wire.ts";
 
 export const ringKindName = "ring";
@@ -56,7 +56,7 @@ const epochDigits = 8;
  */
 export const sealedMax = 12_000;
 
-export interface Block {
+export interface UsageBlock {
   /** The block's first address, a multiple of `blockSize`. */
   readonly start: Ipv4;
   /** Bitmaps of the used addresses, lowest bit first: `usedLow` for the first 32, `usedHigh` for the last 32. */
@@ -64,17 +64,17 @@ export interface Block {
   readonly usedHigh: number;
 }
 
-export type Token = { readonly kind: "token"; readonly prefix: Cidr; readonly owner: PeerKey };
+export type RingToken = { readonly kind: "token"; readonly prefix: Cidr; readonly owner: PeerKey };
 export type Gift = { readonly kind: "gift"; readonly prefix: Cidr; readonly owner: PeerKey };
 export type Usage = {
   readonly kind: "usage";
-  readonly blocks: readonly Block[];
+  readonly blocks: readonly UsageBlock[];
   /** Addresses that the author reserved as floating ones. Each host that borrows one may use it. */
   readonly floating: readonly Ipv4[];
   /** Floating addresses that the author's containers may use. */
   readonly borrowed: readonly Ipv4[];
 };
-export type Decision = {
+export type RingDecision = {
   readonly kind: "decision";
   /**
    * Maps each peer that owns addresses (by `ownerId`) to the number of the last decision that did not list the peer, or
@@ -91,7 +91,7 @@ export type Seal = {
    */
   readonly ids: ReadonlySet<string>;
 };
-export type RingContent = Token | Gift | Usage | Decision | Seal;
+export type RingContent = RingToken | Gift | Usage | RingDecision | Seal;
 export type RingRecord = SignedRecord<RingContent>;
 
 /** Limits per author and in total. Admins write the tokens of all hosts. */
@@ -122,7 +122,7 @@ export function ringKind(genesis: Genesis, authority: Authority): RecordKind<Rin
         const longest = value.prefix.prefixLength - (value.kind === "token" ? 1 : 0);
         for (let prefixLength = 0; prefixLength <= longest; prefixLength++) {
           const prefix = { address: networkOf({ address: value.prefix.address, prefixLength }), prefixLength };
-          yield keyOf(author, { ...value, kind: "token", prefix });
+          yield ringRecordKey(author, { ...value, kind: "token", prefix });
         }
       },
       isCovered,
@@ -151,7 +151,7 @@ export function ringKind(genesis: Genesis, authority: Authority): RecordKind<Rin
 function removes(newer: RingRecord, older: RingRecord): boolean {
   const { value } = older;
   if (newer.value.kind === "token")
-    return isTransfer(value) && covers(rangeOf(newer.value.prefix), rangeOf(value.prefix));
+    return isTransfer(value) && covers(rangeOfCidr(newer.value.prefix), rangeOfCidr(value.prefix));
   if (newer.value.kind !== "decision") return false;
   if (value.kind === "usage") return older.epoch < firstValidEpoch(newer, ownerId(older.author));
   if (value.kind !== "decision") return false;
@@ -211,7 +211,7 @@ function mayWrite(authority: Authority, record: RingRecord, set: RecordSet<RingC
   return isStored && (dismissal === undefined || !isSealed(authority, set, dismissal));
 }
 
-export function needsAdmin({ kind }: RingContent): boolean {
+export function isAdminOnlyContent({ kind }: RingContent): boolean {
   return kind === "token" || kind === "decision";
 }
 
@@ -223,12 +223,12 @@ export function isSealed(authority: Authority, set: RecordSet<RingContent>, id: 
 }
 
 /** Whether the record is a token or a gift, the two kinds that name the owner of a prefix. */
-export function isTransfer(value: RingContent): value is Token | Gift {
+export function isTransfer(value: RingContent): value is RingToken | Gift {
   return value.kind === "token" || value.kind === "gift";
 }
 
 /** Returns the key of a record in the record set. `epoch` matters only for a decision. */
-export function keyOf(author: PeerKey, content: RingContent, epoch = 0): string {
+export function ringRecordKey(author: PeerKey, content: RingContent, epoch = 0): string {
   switch (content.kind) {
     case "token":
       return `token/${content.prefix.address}/${content.prefix.prefixLength}`;
@@ -247,7 +247,7 @@ export function ownerId(key: PeerKey): string {
 }
 
 /** Returns the addresses that a block's bitmap marks as used. */
-export function usedIn({ start, usedLow, usedHigh }: Block): readonly Ipv4[] {
+export function usedIn({ start, usedLow, usedHigh }: UsageBlock): readonly Ipv4[] {
   const used: Ipv4[] = [];
   for (let i = 0; i < blockSize; i++) if (((i < 32 ? usedLow : usedHigh) >>> (i & 31)) & 1) used.push(start + i);
   return used;
@@ -260,10 +260,10 @@ function read(
   const value = decodeContent(bytes);
   if (value === undefined) return failed("content");
   if (version < 1) return failed("version");
-  if (isTransfer(value) && !covers(genesis.range, rangeOf(value.prefix))) return failed("token-outside-range");
+  if (isTransfer(value) && !covers(genesis.range, rangeOfCidr(value.prefix))) return failed("token-outside-range");
   if (value.kind === "gift" && version % versionStep !== 0) return failed("gift-version");
   if (value.kind === "decision" && (epoch < 1 || version !== 1)) return failed("decision-number");
-  return ok({ key: keyOf(author, value, epoch), value });
+  return ok({ key: ringRecordKey(author, value, epoch), value });
 }
 
 export function encodeContent(content: RingContent): Uint8Array {
@@ -285,12 +285,12 @@ const transfer = <Kind extends "token" | "gift">(kind: Kind) =>
     v.transform(({ owner, ...prefix }) => ({ kind, prefix, owner })),
   );
 const floatingAddresses = v.pipe(
-  listOf(v.number(), floatingMax),
+  listField(v.number(), floatingMax),
   v.transform((addresses) => [...new Set(addresses)]),
 );
 const blocks = v.pipe(
   v.array(v.object({ start: v.pipe(v.number(), v.multipleOf(blockSize)), usedLow: v.number(), usedHigh: v.number() })),
-  v.check((all) => all.every(({ start }, i) => i === 0 || start > (all[i - 1] as Block).start)),
+  v.check((all) => all.every(({ start }, i) => i === 0 || start > (all[i - 1] as UsageBlock).start)),
 );
 
 const contents = {
@@ -312,7 +312,7 @@ function idsIn(bytes: Uint8Array): Seal["ids"] {
   return new Set(toHex(bytes).match(/.{32}/g));
 }
 
-function ownersIn(bytes: Uint8Array): Decision["owners"] {
+function ownersIn(bytes: Uint8Array): RingDecision["owners"] {
   const entries = toHex(bytes).match(new RegExp(`.{${ownerDigits + epochDigits}}`, "g")) ?? [];
   return new Map(entries.map((entry) => [entry.slice(0, ownerDigits), Number.parseInt(entry.slice(ownerDigits), 16)]));
 }

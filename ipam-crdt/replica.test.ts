@@ -2,11 +2,11 @@
 import { expect, test } from "vitest";
 import { type Cidr, parseCidr } from "../base/address.ts";
 import { seededRandom } from "../base/random.ts";
-import { identityOf } from "../crypto/identity.ts";
+import { deriveIdentity } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { newGenesis } from "./genesis.ts";
-import { Outbox } from "./outbox.ts";
-import { rangeOf } from "./range.ts";
+import { IpamOutbox } from "./outbox.ts";
+import { rangeOfCidr } from "./range.ts";
 import { Replica } from "./replica.ts";
 import { allAdmins } from "./testing/roles.ts";
 import { MemoryDisk } from "./testing/world.ts";
@@ -14,9 +14,9 @@ import { MemoryDisk } from "./testing/world.ts";
 test("a transfer is durable at once on its author and on the hosts that gain or lose addresses, but not on others", () => {
   const random = seededRandom(1);
   const newHost = () => {
-    const outbox = new Outbox();
+    const outbox = new IpamOutbox();
     const deps = { crypto, durable: new MemoryDisk(), authority: allAdmins };
-    const replica = new Replica(deps, identityOf(crypto, random.bytes(32)), outbox);
+    const replica = new Replica(deps, deriveIdentity(crypto, random.bytes(32)), outbox);
     const takeWrites = () =>
       outbox.flush(undefined).flatMap((output) => (output.kind === "persist" ? output.writes : []));
     return { replica, key: replica.identity.key, takeWrites };
@@ -28,7 +28,7 @@ test("a transfer is durable at once on its author and on the hosts that gain or 
     replica.adopt(genesis);
     takeWrites();
   }
-  const block = rangeOf(parseCidr("10.32.1.0/24") as Cidr);
+  const block = rangeOfCidr(parseCidr("10.32.1.0/24") as Cidr);
   const transferTo = ({ key }: typeof admin) => {
     const records = admin.replica.assign([block], key);
     for (const { replica } of hosts.slice(1)) replica.merge(admin.key, records);

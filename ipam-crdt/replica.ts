@@ -17,18 +17,28 @@ import { authorOf, decodeRecords, encodeRecords, isSigned } from "../gossip/sign
 import { type SeparateNetworks, usableRanges } from "./address-rights.ts";
 import { decodeGenesis, type Genesis } from "./genesis.ts";
 import type { Authority } from "./ipam-types.ts";
-import type { Outbox } from "./outbox.ts";
-import { type Claim, compareAge, type Ownership } from "./ownership.ts";
-import { alignedBlocks, joined, overlapping, overlaps, type Range, rangeOf, sizeOf, within, without } from "./range.ts";
+import type { IpamOutbox } from "./outbox.ts";
+import { compareClaimAge, type RangeClaim, type RingOwnership } from "./ownership.ts";
+import {
+  alignedBlocks,
+  mergeRanges,
+  overlapping,
+  overlaps,
+  type Range,
+  rangeOfCidr,
+  sizeOf,
+  within,
+  without,
+} from "./range.ts";
 import {
   blockSize,
   crowdedRecords,
   encodeContent,
   isTransfer,
-  keyOf,
   type RingContent,
   type RingRecord,
   ringKindName,
+  ringRecordKey,
   tokensMax,
   type Usage,
   usedIn,
@@ -49,7 +59,7 @@ const proofMax = 64;
 const largeBlocksMax = 8_192;
 export const genesisKey = "ipam/mesh";
 
-export interface RefusedRecord {
+export interface RefusedRingRecord {
   readonly source: PeerKey | undefined;
   readonly reason: string;
 }
@@ -67,7 +77,7 @@ export class Replica {
   readonly authority: Authority;
   readonly #durable: DurableState;
   readonly #decodeCache: DecodeCache | undefined;
-  readonly #outbox: Outbox;
+  readonly #outbox: IpamOutbox;
   ring: Ring | undefined;
   /** Records merged since launch. */
   merges = 0;
@@ -76,18 +86,18 @@ export class Replica {
    * them as valid, or because they passed through a forgotten host.
    * Each stays here until this host has repeated the transfer.
    */
-  voided: readonly Claim[] = [];
+  voided: readonly RangeClaim[] = [];
   /** The mesh's separate networks. The list may be empty while no member is confined. */
   separateNetworks: SeparateNetworks = [];
   /** Addresses just taken back from a hoarder, which this admin does not use yet (hoarded-space.ts). Sorted and disjoint. */
   settling: readonly Range[] = [];
-  readonly #refused: RefusedRecord[] = [];
+  readonly #refused: RefusedRingRecord[] = [];
   #newerUsage: Usage | undefined;
   #unixMs = 0;
   #wasCrowded = false;
-  #confirmed: { readonly ownership: Ownership; readonly ranges: readonly Range[] } | undefined;
+  #confirmed: { readonly ownership: RingOwnership; readonly ranges: readonly Range[] } | undefined;
 
-  constructor({ crypto, durable, decodeCache, authority }: ReplicaDeps, identity: Identity, outbox: Outbox) {
+  constructor({ crypto, durable, decodeCache, authority }: ReplicaDeps, identity: Identity, outbox: IpamOutbox) {
     this.crypto = crypto;
     this.authority = authority;
     this.identity = identity;
@@ -156,7 +166,9 @@ export class Replica {
     this.#take(this.identity.key, (ring) => {
       const { claims } = ring.ownership;
       const changes = ring.reviewAuthors();
-      const lost = joined(changes.removed.flatMap(({ value }) => (isTransfer(value) ? rangeOf(value.prefix) : [])));
+      const lost = mergeRanges(
+        changes.removed.flatMap(({ value }) => (isTransfer(value) ? rangeOfCidr(value.prefix) : [])),
+      );
       if (lost.length > 0)
         this.voided = [...claims.filter((claim) => overlapping(lost, claim).length > 0), ...this.voided];
       return changes;
@@ -201,7 +213,7 @@ export class Replica {
 
   /**
    * Writes this host's usage record, unless it is unchanged. Even an empty record is written, because `isAuthentic` and
-   * `Reconciler.knowsOthers` rely on its existence.
+   * `RingReconciler.knowsOthers` rely on its existence.
    */
   writeUsage(usage: Usage): void {
     const known = this.ring?.records.at(`usage/${this.identity.key}`)[0];
@@ -221,14 +233,14 @@ export class Replica {
     ranges: readonly Range[],
     owner: PeerKey,
     epoch = 0,
-    claims: Ownership["claims"] = this.ring?.ownership.claims ?? [],
+    claims: RingOwnership["claims"] = this.ring?.ownership.claims ?? [],
   ): Uint8Array {
     const proof = (this.ownership?.provenGifts ?? []).filter(
-      ({ value }) => isTransfer(value) && ranges.some((range) => overlaps(range, rangeOf(value.prefix))),
+      ({ value }) => isTransfer(value) && ranges.some((range) => overlaps(range, rangeOfCidr(value.prefix))),
     );
     const kind = this.#isAdmin ? "token" : "gift";
     const records = ranges.flatMap(alignedBlocks).flatMap((prefix) => {
-      const before = overlapping(claims, rangeOf(prefix)).toSorted(compareAge).at(-1);
+      const before = overlapping(claims, rangeOfCidr(prefix)).toSorted(compareClaimAge).at(-1);
       const order =
         before === undefined || before.epoch < epoch
           ? { epoch, version: 1 }
@@ -260,8 +272,8 @@ export class Replica {
     const { records, genesis } = this.ring;
     if (records.size < crowdedRecords) return true;
     const { key } = this.identity;
-    const replacesToken = records.at(keyOf(key, { kind: "token", prefix, owner: key })).length > 0;
-    return replacesToken || sizeOf([rangeOf(prefix)]) * largeBlocksMax >= sizeOf([genesis.range]);
+    const replacesToken = records.at(ringRecordKey(key, { kind: "token", prefix, owner: key })).length > 0;
+    return replacesToken || sizeOf([rangeOfCidr(prefix)]) * largeBlocksMax >= sizeOf([genesis.range]);
   }
 
   #persist({ writes }: RecordChanges<RingContent>, isCache = false): void {
@@ -272,7 +284,7 @@ export class Replica {
     this.#outbox.event("warn", "ring-crowded", { records });
   }
 
-  get ownership(): Ownership | undefined {
+  get ownership(): RingOwnership | undefined {
     return this.ring?.ownership;
   }
 
@@ -291,7 +303,7 @@ export class Replica {
   usedBy(host: PeerKey, window: Range): readonly Range[] {
     const blocks = this.ring?.usageOf(host)?.blocks ?? [];
     const near = blocks.filter(({ start }) => overlaps({ start, end: start + blockSize }, window));
-    return within(joined(near.flatMap(usedIn).map((start) => ({ start, end: start + 1 }))), window);
+    return within(mergeRanges(near.flatMap(usedIn).map((start) => ({ start, end: start + 1 }))), window);
   }
 
   /** Returns the undisputed ranges that this host owns. */
@@ -310,12 +322,12 @@ export class Replica {
       const claims = ownership.claims.filter(
         ({ owners, gift }) => !gift && owners.length === 1 && owners[0] === identity.key,
       );
-      this.#confirmed = { ownership, ranges: joined(claims.map(({ start, end }) => ({ start, end }))) };
+      this.#confirmed = { ownership, ranges: mergeRanges(claims.map(({ start, end }) => ({ start, end }))) };
     }
     return this.#confirmed.ranges;
   }
 
-  refused(): readonly RefusedRecord[] {
+  refused(): readonly RefusedRingRecord[] {
     return this.#refused;
   }
 }

@@ -6,7 +6,7 @@ import { sizeOf } from "./range.ts";
 import { decodeContent } from "./record.ts";
 import { addressIn, allocated, divided, eject, ownedBy, small, started, takeOver } from "./testing/started-world.ts";
 import { World, type WorldNode } from "./testing/world.ts";
-import { encodeMessage } from "./wire.ts";
+import { encodeIpamMessage } from "./wire.ts";
 
 /** All running hosts agree, each address has one owner, and no container has the address of another. */
 function checkWhole(world: World): void {
@@ -174,7 +174,7 @@ test("a confined host gets addresses only in its subnet, even if it asks for mor
   const owned = ownedBy(world, 2);
   const meshId = world.node(0).ipam?.status().meshId;
   for (const wanted of [small, { address: small.address + 9, prefixLength: 32 }]) {
-    const payload = encodeMessage(meshId, { kind: "space-request", number: 1, ...wanted });
+    const payload = encodeIpamMessage(meshId, { kind: "space-request", number: 1, ...wanted });
     world.step(world.node(0), { kind: "unicast", source: world.keyOf(2), payload });
   }
   // It is the only other owner, which a host that leaves would prefer.

@@ -18,18 +18,18 @@
 import type { PeerKey } from "../base/host-id.ts";
 import { maxOf, roundRobin } from "../base/lists.ts";
 import { type Millis, never } from "../base/time.ts";
-import type { Outbox } from "./outbox.ts";
-import { type Claim, compareAge, type Ownership } from "./ownership.ts";
-import { alignedBlocks, overlapping, rangeOf, sizeOf } from "./range.ts";
+import type { IpamOutbox } from "./outbox.ts";
+import { compareClaimAge, type RangeClaim, type RingOwnership } from "./ownership.ts";
+import { alignedBlocks, overlapping, rangeOfCidr, sizeOf } from "./range.ts";
 import {
-  type Decision,
   decisionsIn,
   firstValidEpoch,
+  isAdminOnlyContent,
   isSealed,
   isTransfer,
-  needsAdmin,
   ownerId,
   type RingContent,
+  type RingDecision,
   sealedMax,
   versionStep,
 } from "./record.ts";
@@ -57,7 +57,7 @@ interface DueRecord {
 
 export class RingAdmin {
   readonly #replica: Replica;
-  readonly #outbox: Outbox;
+  readonly #outbox: IpamOutbox;
   readonly #takeOver: TakeOver;
   #present: ReadonlySet<PeerKey> = new Set();
   readonly #ejected = new Set<PeerKey>();
@@ -69,9 +69,9 @@ export class RingAdmin {
   #decidesAt: Millis = 0;
   #confirmsAt: Millis = 0;
   #sealsAt: Millis = 0;
-  #due: { readonly ownership: Ownership; readonly records: readonly DueRecord[] } | undefined;
+  #due: { readonly ownership: RingOwnership; readonly records: readonly DueRecord[] } | undefined;
 
-  constructor(replica: Replica, outbox: Outbox, takeOver: TakeOver) {
+  constructor(replica: Replica, outbox: IpamOutbox, takeOver: TakeOver) {
     this.#replica = replica;
     this.#outbox = outbox;
     this.#takeOver = takeOver;
@@ -111,7 +111,7 @@ export class RingAdmin {
     if (this.#ejected.size > 0 && now >= this.#decidesAt) this.#decide(now);
     if (now < this.#confirmsAt || this.#dueRecords().length === 0) return;
     this.#confirmsAt = now + confirmEveryMs;
-    for (const { content, epoch, version } of this.#dueRecords().slice(0, confirmedMax).toSorted(compareAge))
+    for (const { content, epoch, version } of this.#dueRecords().slice(0, confirmedMax).toSorted(compareClaimAge))
       this.#replica.write(content, { epoch, version });
   }
 
@@ -129,7 +129,7 @@ export class RingAdmin {
     const { ring, authority } = this.#replica;
     const dismissals = authority.dismissals();
     const kept = [...(ring?.records.records() ?? [])].filter(
-      ({ author, value }) => needsAdmin(value) && !authority.isAdmin(author),
+      ({ author, value }) => isAdminOnlyContent(value) && !authority.isAdmin(author),
     );
     const ids = new Set([...dismissals.values(), ...kept.map(({ id }) => id)]);
     if (ids.size > sealedMax || this.#replica.write({ kind: "seal", ids }).length === 0)
@@ -161,7 +161,7 @@ export class RingAdmin {
   }
 
   /** Builds the record that announces the next takeover. It lists the owners whose usage records stay valid. */
-  #nextDecision(ring: Ring): Decision {
+  #nextDecision(ring: Ring): RingDecision {
     const claimants = ring.ownership.claims.flatMap(({ owners }) => owners);
     const known = claimants.filter((key) => ring.usageOf(key) !== undefined || this.#present.has(key));
     const ids = [...new Set([this.#replica.identity.key, ...known])].slice(0, ownersMax).map(ownerId);
@@ -177,7 +177,7 @@ export class RingAdmin {
   }
 
   /** Takes the addresses of all ejected hosts in one call, because the ownership is recomputed after each change. */
-  #take(now: Millis, claims: readonly Claim[], number: number): void {
+  #take(now: Millis, claims: readonly RangeClaim[], number: number): void {
     this.#takeOver(now, this.#ejected, number);
     for (const from of this.#ejected) {
       const addresses = sizeOf(claims.filter(({ owners }) => owners.includes(from)));
@@ -207,7 +207,7 @@ export class RingAdmin {
       ({ author, value }) =>
         value.kind === "token" &&
         !authority.isAdmin(author) &&
-        overlapping(ownership.disputes, rangeOf(value.prefix)).length === 0,
+        overlapping(ownership.disputes, rangeOfCidr(value.prefix)).length === 0,
     );
     const confirmed = [...tokens, ...ownership.provenGifts].flatMap(({ author, value, epoch, version }) =>
       isTransfer(value) && (version + 1) % versionStep > 0
@@ -228,6 +228,6 @@ export class RingAdmin {
     );
     const due = [...confirmed, ...parts].filter(({ content }) => this.#replica.hasRoomFor(content.prefix));
     // Take the authors in turn, so that a member that signs thousands of transfers delays only its own confirmations.
-    return roundRobin(due.toSorted(compareAge), ({ author }) => author);
+    return roundRobin(due.toSorted(compareClaimAge), ({ author }) => author);
   }
 }

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { type Cidr, type Ipv4, parseCidr, parseIpv4 } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { testVariants } from "../base/testing/variants.ts";
-import { identityOf } from "../crypto/identity.ts";
+import { deriveIdentity } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { RecordSet } from "../gossip/record-set.ts";
 import { encodeRecords, signRecord, versionMax } from "../gossip/signed-record.ts";
@@ -11,21 +11,21 @@ import { AddressOwners } from "./address-owners.ts";
 import { addressUsersOf } from "./address-users.ts";
 import { AssignedAddresses } from "./assigned-addresses.ts";
 import { newGenesis } from "./genesis.ts";
-import type { Outbox } from "./outbox.ts";
-import type { Claim } from "./ownership.ts";
+import type { IpamOutbox } from "./outbox.ts";
+import type { RangeClaim } from "./ownership.ts";
 import {
   encodeContent,
   floatingMax,
-  keyOf,
   type RingContent,
   ringKind,
   ringKindName,
+  ringRecordKey,
   type Usage,
   versionStep,
 } from "./record.ts";
 import { Roles } from "./testing/roles.ts";
 
-const identity = (fill: number) => identityOf(crypto, new Uint8Array(32).fill(fill));
+const identity = (fill: number) => deriveIdentity(crypto, new Uint8Array(32).fill(fill));
 const hosts = { admin: identity(1), successor: identity(2), member: identity(3), stranger: identity(4) };
 type HostName = keyof typeof hosts;
 const cidr = (text: string) => parseCidr(text) as Cidr;
@@ -152,7 +152,7 @@ testVariants(
 );
 
 const replaces = (base: Facts) => (facts: Facts) =>
-  keyOf(hosts[facts.author].key, contentOf(facts)) === keyOf(hosts[base.author].key, contentOf(base));
+  ringRecordKey(hosts[facts.author].key, contentOf(facts)) === ringRecordKey(hosts[base.author].key, contentOf(base));
 
 for (const kind of ["token", "gift"] as const)
   testVariants(`a ${kind} replaces one for the same prefix`, replaces({ ...token, kind }), { ...token, kind }, true, [
@@ -186,7 +186,7 @@ const address = { address: ip("10.32.1.1"), prefixLength: 16 };
 const owner = { container: "web", interface: "eth0" };
 
 function withLease(): AssignedAddresses {
-  const assigned = new AssignedAddresses({ persist: () => {} } as unknown as Outbox);
+  const assigned = new AssignedAddresses({ persist: () => {} } as unknown as IpamOutbox);
   assigned.allocate(owner, address);
   assigned.lease("web", [address.address]);
   return assigned;
@@ -245,13 +245,13 @@ test("hosts without floating addresses take no share of their limit", () => {
   const usage = { kind: "usage", blocks: [], floating: [], borrowed: [] } as const;
   const usages = new Map<PeerKey, Usage>(Array.from({ length: 100 }, (_, at) => [`${at}` as PeerKey, usage]));
   usages.set(hosts.member.key, { ...usage, floating });
-  const claims = [{ ...genesis.range, owners: [hosts.member.key] }] as unknown as Claim[];
+  const claims = [{ ...genesis.range, owners: [hosts.member.key] }] as unknown as RangeClaim[];
   expect(addressUsersOf(genesis, claims, usages).floating.size).toBe(floatingMax);
 });
 
 test("decisions of two epochs have two keys", () => {
   const [first, second] = [1, 2].map((epoch) =>
-    keyOf(hosts.admin.key, contentOf({ ...token, kind: "decision" }), epoch),
+    ringRecordKey(hosts.admin.key, contentOf({ ...token, kind: "decision" }), epoch),
   );
   expect(first).not.toBe(second);
 });

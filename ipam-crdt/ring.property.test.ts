@@ -8,17 +8,17 @@ import { formatIpv4 } from "../base/address.ts";
 import { toHex } from "../base/bytes.ts";
 import { ipv6Of } from "../base/ipv6.ts";
 import { seededRandom, shuffled } from "../base/random.ts";
-import { identityOf } from "../crypto/identity.ts";
+import { deriveIdentity } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { compareAge, encodeRecords } from "../gossip/signed-record.ts";
 import { newGenesis } from "./genesis.ts";
-import { contains, rangeOf } from "./range.ts";
+import { contains, rangeOfCidr } from "./range.ts";
 import { decisionsIn, ownerId, type RingContent, type RingRecord } from "./record.ts";
 import { Ring } from "./ring.ts";
 import { allAdmins } from "./testing/roles.ts";
 import { MemoryDisk } from "./testing/world.ts";
 
-const identities = Array.from({ length: 4 }, (_, i) => identityOf(crypto, seededRandom(i).bytes(32)));
+const identities = Array.from({ length: 4 }, (_, i) => deriveIdentity(crypto, seededRandom(i).bytes(32)));
 const keys = identities.map(({ key }) => key);
 const range = { address: 0x0a090000, prefixLength: 28 };
 const genesis = newGenesis(crypto, range, keys[0]!);
@@ -136,7 +136,7 @@ describe("the ring", () => {
         const { ownership, addressOwners } = ringOf(given);
         for (let address = range.address; address < range.address + 16; address++) {
           const tokens = given.filter(
-            ({ value }) => value.kind === "token" && contains(rangeOf(value.prefix), address),
+            ({ value }) => value.kind === "token" && contains(rangeOfCidr(value.prefix), address),
           );
           const newest = tokens.toSorted((a, b) => b.epoch - a.epoch || b.version - a.version)[0];
           const owners = tokens

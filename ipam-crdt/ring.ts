@@ -10,8 +10,16 @@ import { AddressOwners } from "./address-owners.ts";
 import { type AddressUsers, addressUsersOf } from "./address-users.ts";
 import type { Genesis } from "./genesis.ts";
 import type { Authority } from "./ipam-types.ts";
-import { type Ownership, ownershipOf } from "./ownership.ts";
-import { decisionsIn, encodeContent, isTransfer, keyOf, type RingContent, ringKind, type Usage } from "./record.ts";
+import { computeOwnership, type RingOwnership } from "./ownership.ts";
+import {
+  decisionsIn,
+  encodeContent,
+  isTransfer,
+  type RingContent,
+  ringKind,
+  ringRecordKey,
+  type Usage,
+} from "./record.ts";
 
 export type RecordOrder = { readonly epoch?: number; readonly version?: number };
 
@@ -19,7 +27,7 @@ export class Ring {
   readonly genesis: Genesis;
   readonly records: RecordSet<RingContent>;
   readonly #identity: Identity;
-  #ownership: Ownership | undefined;
+  #ownership: RingOwnership | undefined;
   #addressOwners: AddressOwners | undefined;
   #addressUsers: AddressUsers | undefined;
 
@@ -40,7 +48,7 @@ export class Ring {
 
   /** Signs and adds a record. */
   write(content: RingContent, order: RecordOrder = {}): RecordChanges<RingContent> {
-    const key = keyOf(this.#identity.key, content, order.epoch);
+    const key = ringRecordKey(this.#identity.key, content, order.epoch);
     return this.#noticed(this.records.write(key, encodeContent(content), order));
   }
 
@@ -56,8 +64,8 @@ export class Ring {
   }
 
   /** The owner of each address. The object is cached until a record other than a usage record changes. */
-  get ownership(): Ownership {
-    this.#ownership ??= ownershipOf(
+  get ownership(): RingOwnership {
+    this.#ownership ??= computeOwnership(
       this.genesis,
       [...this.records.records()].filter(({ value }) => isTransfer(value)),
     );

@@ -13,7 +13,7 @@
 import { type Cidr, formatCidr } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { type Millis, never } from "../base/time.ts";
-import type { Outbox } from "./outbox.ts";
+import type { IpamOutbox } from "./outbox.ts";
 
 const answerMs: Millis = 2_000;
 const hesitationMs: Millis = 250;
@@ -74,11 +74,11 @@ interface Search {
 const searching = { kind: "searching" } as const;
 
 export class SpaceRequests {
-  readonly #outbox: Outbox;
+  readonly #outbox: IpamOutbox;
   readonly #searches = new Map<string, Search>();
   #number = 0;
 
-  constructor(outbox: Outbox) {
+  constructor(outbox: IpamOutbox) {
     this.#outbox = outbox;
   }
 

@@ -24,7 +24,7 @@ export interface StatusParts extends ExplanationParts {
   readonly foreignPeers: ReadonlyMap<PeerKey, Uint8Array>;
 }
 
-export function statusOf(parts: StatusParts): IpamStatus {
+export function ipamStatusOf(parts: StatusParts): IpamStatus {
   const { state, replica, assigned, present, pending, defaultSubnet } = parts;
   const genesis = replica.ring?.genesis;
   const set = replica.ring?.records.status();

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { type Cidr, networkOf } from "../base/address.ts";
 import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { encodeRecords, signRecord } from "../gossip/signed-record.ts";
-import { contains, isWithinAny, rangeOf } from "./range.ts";
+import { contains, isWithinAny, rangeOfCidr } from "./range.ts";
 import { encodeContent, ringKindName } from "./record.ts";
 import { addressIn, allocated, small, started } from "./testing/started-world.ts";
 import { encodeRingDelta } from "./wire.ts";
@@ -62,7 +62,7 @@ test("a host without free confirmed addresses uses a gift at once, and shows whe
   const { world, status, transfer } = mesh();
   transfer(hostile, honest, hostilePart, 32);
   for (let i = 0; i < 17; i++) addressIn(allocated(world, honest, `c${i}`, undefined, 1));
-  const fromGift = [...world.held.keys()].filter((address) => contains(rangeOf(hostilePart), address));
+  const fromGift = [...world.held.keys()].filter((address) => contains(rangeOfCidr(hostilePart), address));
   expect(fromGift).toHaveLength(1);
   const origin = () => status().explainAddress(fromGift[0] ?? 0).claims[0]?.origin;
   expect(origin()).toMatchObject({ kind: "unconfirmed", from: world.keyOf(hostile) });

@@ -8,7 +8,7 @@ import { toHex } from "../base/bytes.ts";
 import { ipam } from "../base/generated/ipam-crdt.js";
 import type { PeerKey } from "../base/host-id.ts";
 import { seededRandom } from "../base/random.ts";
-import { identityOf } from "../crypto/identity.ts";
+import { deriveIdentity } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { encodeRecords } from "../gossip/signed-record.ts";
 import { decodeGenesis, newGenesis } from "./genesis.ts";
@@ -20,9 +20,9 @@ import { allAdmins } from "./testing/roles.ts";
 import { MemoryDisk } from "./testing/world.ts";
 import {
   decodeAllocation,
-  decodeMessage,
+  decodeIpamMessage,
   decodeRingDelta,
-  encodeMessage,
+  encodeIpamMessage,
   encodeRingDelta,
   type KnownMessage,
 } from "./wire.ts";
@@ -31,7 +31,7 @@ const none = new Uint8Array(0);
 const key = (byte: number) => toHex(new Uint8Array(32).fill(byte)) as PeerKey;
 const meshId = new Uint8Array(16).fill(0xee);
 const range = { address: 0x0a090000, prefixLength: 24 };
-const identity = identityOf(crypto, seededRandom(4).bytes(32));
+const identity = deriveIdentity(crypto, seededRandom(4).bytes(32));
 const genesis = newGenesis(crypto, range, identity.key);
 
 const messages: readonly KnownMessage[] = [
@@ -87,7 +87,7 @@ const contents: readonly RingContent[] = [
 
 describe("messages and records", () => {
   it.each(messages.map((message) => [message.kind, message] as const))("%s come back the same", (_, message) => {
-    expect(decodeMessage(encodeMessage(meshId, message))).toEqual({ ok: true, value: { meshId, message } });
+    expect(decodeIpamMessage(encodeIpamMessage(meshId, message))).toEqual({ ok: true, value: { meshId, message } });
   });
 
   it.each(contents.map((content) => [content.kind, content] as const))("%s come back the same", (_, content) => {
@@ -96,10 +96,10 @@ describe("messages and records", () => {
 
   it("unknown messages and fields are skipped", () => {
     const unknownBody = Uint8Array.of(0xfa, 0x01, 1, 1);
-    expect(decodeMessage(unknownBody)).toMatchObject({ ok: true, value: { message: { kind: "unknown" } } });
+    expect(decodeIpamMessage(unknownBody)).toMatchObject({ ok: true, value: { message: { kind: "unknown" } } });
     const merged = { kind: "merged", number: 2, leaves: true } as const;
-    const withField = Uint8Array.of(...encodeMessage(meshId, merged), ...unknownBody);
-    expect(decodeMessage(withField)).toMatchObject({ ok: true, value: { message: merged } });
+    const withField = Uint8Array.of(...encodeIpamMessage(meshId, merged), ...unknownBody);
+    expect(decodeIpamMessage(withField)).toMatchObject({ ok: true, value: { message: merged } });
   });
 });
 
@@ -141,16 +141,16 @@ describe("strange bytes", () => {
     (content, i) => ring.write(content, { epoch: i && 1, version: content.kind === "gift" ? 16 : 1 }).added,
   );
   const deltas = [encodeRingDelta({ meshId, genesis: genesis.bytes, records: encodeRecords(records) })];
-  const messageBytes = messages.map((message) => encodeMessage(genesis.meshId, message));
+  const messageBytes = messages.map((message) => encodeIpamMessage(genesis.meshId, message));
   const good = [...deltas, ...messageBytes, ...contents.map(encodeContent), genesis.bytes];
 
   it("are refused or understood by every decoder, and what is understood comes back the same", () => {
     fc.assert(
       fc.property(strange(good), (bytes) => {
-        const message = decodeMessage(bytes);
+        const message = decodeIpamMessage(bytes);
         if (message.ok && message.value.message.kind !== "unknown") {
-          const again = encodeMessage(message.value.meshId, message.value.message);
-          expect(decodeMessage(again)).toEqual(message);
+          const again = encodeIpamMessage(message.value.meshId, message.value.message);
+          expect(decodeIpamMessage(again)).toEqual(message);
         }
         const delta = decodeRingDelta(bytes);
         if (delta.ok) expect(decodeRingDelta(encodeRingDelta(delta.value))).toEqual(delta);

@@ -12,7 +12,7 @@ import { failed, ok, type Result } from "../base/error.ts";
 import { ipam } from "../base/generated/ipam-crdt.js";
 import {
   anyBytes,
-  bytesOf,
+  bytesField,
   bytesUpTo,
   caseOf,
   decodeAs,
@@ -30,13 +30,13 @@ export const meshIdLength = 16;
 /** The maximum number of parts in one answer to a request for records. Even the largest ring needs fewer. */
 const answerPartsMax = 16_384;
 /** The maximum length of the name of a container or an interface, in bytes. */
-export const nameBytesMax = 256;
+export const ownerNameBytesMax = 256;
 
 // wire.proto explains the fields.
 const number = v.number();
 const genesis = bytesUpTo(genesisBytesMax);
 
-const RingDelta = v.object({ meshId: bytesOf(meshIdLength), genesis, records: anyBytes });
+const RingDelta = v.object({ meshId: bytesField(meshIdLength), genesis, records: anyBytes });
 export type RingDelta = v.InferOutput<typeof RingDelta>;
 
 const messages = {
@@ -52,7 +52,7 @@ const messages = {
     inUse: v.boolean(),
     busy: v.boolean(),
     // The holder is only displayed, so a text that is not safe in a terminal is replaced by an empty one.
-    holder: v.fallback(v.pipe(printableUpTo(nameBytesMax), v.regex(/^[\x20-\x7e]*$/)), ""),
+    holder: v.fallback(v.pipe(printableUpTo(ownerNameBytesMax), v.regex(/^[\x20-\x7e]*$/)), ""),
   }),
   recordQuestion: caseOf("record-question", { number, digest: anyBytes }),
   recordAnswer: caseOf("record-answer", {
@@ -69,7 +69,7 @@ const messages = {
 
 export type KnownMessage = v.InferOutput<(typeof messages)[keyof typeof messages]>;
 /** A decoded message. Its kind is `unknown` if a newer version of weave sent a message that this one does not know. */
-export type Message = KnownMessage | { readonly kind: "unknown" };
+export type IpamMessage = KnownMessage | { readonly kind: "unknown" };
 
 export function encodeRingDelta(delta: RingDelta): Uint8Array {
   return encodeAs(ipam.RingDelta, delta);
@@ -80,12 +80,14 @@ export function decodeRingDelta(bytes: Uint8Array): Result<RingDelta> {
   return bytes.length > payloadBytesMax ? failed("delta-size") : decodeAs({ decode }, RingDelta, bytes, "delta");
 }
 
-export function encodeMessage(meshId: Uint8Array | undefined, message: KnownMessage): Uint8Array {
+export function encodeIpamMessage(meshId: Uint8Array | undefined, message: KnownMessage): Uint8Array {
   const field = message.kind.replace(/-(.)/, (_, letter: string) => letter.toUpperCase());
   return encodeAs(ipam.Message, { meshId, [field]: message });
 }
 
-export function decodeMessage(bytes: Uint8Array): Result<{ readonly meshId: Uint8Array; readonly message: Message }> {
+export function decodeIpamMessage(
+  bytes: Uint8Array,
+): Result<{ readonly meshId: Uint8Array; readonly message: IpamMessage }> {
   if (bytes.length > payloadBytesMax) return failed("message-size");
   const decoded = decodeSafely(bytes, (input) => ipam.Message.decode(input));
   if (!decoded.ok) return decoded;

@@ -13,11 +13,11 @@ import { seededRandom } from "../base/random.ts";
 import type { Millis } from "../base/time.ts";
 import { type CniFolders, placePlugins } from "../host/runtimes/cni-files.ts";
 import { follow, onAnyChange } from "./collection.ts";
-import { Departure } from "./departure.ts";
+import { NodeDeparture } from "./departure.ts";
 import { Dialling } from "./dialling.ts";
 import { enrol } from "./enrolment.ts";
 import { unwritable } from "./error.ts";
-import { HostNetwork } from "./host-network.ts";
+import { NodeNetwork } from "./host-network.ts";
 import { Nodes } from "./nodes.ts";
 import type { Node } from "./objects.ts";
 import { Pods } from "./pods.ts";
@@ -69,7 +69,7 @@ export async function startAgent(options: AgentOptions, signal: AbortSignal): Pr
   const { server, say, folders } = options;
   const nodes = new Nodes();
   const parts: Parts = { ...options, nodes, now: () => performance.now() };
-  const departure = new Departure();
+  const departure = new NodeDeparture();
   nodes.onChange(() => departure.update(nodes.get(options.node)));
   const sleep = (ms: Millis) => sleepFor(ms, undefined, { signal }).catch(() => ignoreError("sleep-ended-by-shutdown"));
   const surroundings = { sleep, random: seededRandom(randomInt(2 ** 32)), say, failed: failureLog(parts) };
@@ -97,7 +97,7 @@ export async function startAgent(options: AgentOptions, signal: AbortSignal): Pr
   }
 
   async function startPodNetwork(): Promise<() => void> {
-    const network = new HostNetwork(parts, folders, () => pluginProblem);
+    const network = new NodeNetwork(parts, folders, () => pluginProblem);
     await network.prepareFiles();
     const tell = start("condition", async () => {
       const { isNodeDeleted, isUninstalling } = departure;

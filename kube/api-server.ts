@@ -9,7 +9,7 @@ import type { SecureContext } from "node:tls";
 import { WeaveError } from "../base/error.ts";
 import { messageIn } from "../base/json/values.ts";
 import { wholeText } from "../base/streams.ts";
-import { kubeError, refusal } from "./error.ts";
+import { apiServerError, kubeError } from "./error.ts";
 
 /** How to reach the API server. */
 export interface Access {
@@ -75,7 +75,7 @@ export class ApiServer {
       if (status >= 200 && status < 300) return yield* response as AsyncIterable<string>;
       let text = "";
       for await (const chunk of response as AsyncIterable<string>) text = (text + chunk).slice(0, 10_000);
-      throw refusal(status, messageIn(text) ?? text.slice(0, 200), path);
+      throw apiServerError(status, messageIn(text) ?? text.slice(0, 200), path);
     } catch (error) {
       if (error instanceof WeaveError) throw error;
       const why = call.signal.aborted ? "no answer in time" : (error as Error).message;

@@ -8,7 +8,7 @@ import { pushAll } from "../base/lists.ts";
 import { type Random, randomFraction } from "../base/random.ts";
 import type { Millis } from "../base/time.ts";
 import type { ApiServer } from "./api-server.ts";
-import { kubeError, refusal } from "./error.ts";
+import { apiServerError, kubeError } from "./error.ts";
 import type { KubeList, KubeObject, Status, WatchEvent } from "./objects.ts";
 
 export interface Collection<T, Kept> {
@@ -31,22 +31,26 @@ export interface CustomCollection<T, Kept> extends Omit<Collection<T, Kept>, "pa
   readonly mayAppear: () => Promise<void>;
 }
 
-export interface Listener<Kept> {
+export interface CollectionListener<Kept> {
   /** Replaces all objects. */
   replace(objects: readonly Kept[]): void;
   set(object: Kept): void;
   remove(object: Kept): void;
 }
 
-export const onAnyChange = (noted: () => void): Listener<unknown> => ({ replace: noted, set: noted, remove: noted });
+export const onAnyChange = (noted: () => void): CollectionListener<unknown> => ({
+  replace: noted,
+  set: noted,
+  remove: noted,
+});
 
 /** The sleep function and the source of jitter for retries. */
-export interface Pacing {
+export interface RetryTiming {
   readonly sleep: (ms: Millis) => Promise<void>;
   readonly random: Random;
 }
 
-export interface Surroundings extends Pacing {
+export interface CollectionDeps extends RetryTiming {
   /** Called for each failure. The retry is automatic. */
   readonly failed: (error: WeaveError) => void;
 }
@@ -62,7 +66,7 @@ const watchSeconds = 240;
 const watchGraceMs: Millis = 15_000;
 
 /** Returns the delay before a retry. It doubles with each consecutive failure, and has a jitter of 50 to 100%. */
-export function backoffMs(failures: number, random: Random): Millis {
+export function watchBackoffMs(failures: number, random: Random): Millis {
   const full = Math.min(backoffMsMax, backoffMsFirst * 2 ** Math.min(failures, 10));
   return full * (0.5 + randomFraction(random) / 2);
 }
@@ -118,8 +122,8 @@ interface Position<T, Kept> {
 export async function follow<T extends KubeObject, Kept>(
   server: ApiServer,
   wanted: Collection<T, Kept> | CustomCollection<T, Kept>,
-  listener: Listener<Kept>,
-  { sleep, random, failed }: Surroundings,
+  listener: CollectionListener<Kept>,
+  { sleep, random, failed }: CollectionDeps,
   signal: AbortSignal,
 ): Promise<void> {
   let position: Position<T, Kept> | undefined;
@@ -145,7 +149,7 @@ export async function follow<T extends KubeObject, Kept>(
       else failed(error);
     }
     // Wait after a normal end too, in case the server ends every watch at once.
-    await sleep(backoffMs(failures++, random));
+    await sleep(watchBackoffMs(failures++, random));
   }
 }
 
@@ -156,7 +160,7 @@ export async function follow<T extends KubeObject, Kept>(
 async function list<T extends KubeObject, Kept>(
   server: ApiServer,
   wanted: Collection<T, Kept> | CustomCollection<T, Kept>,
-  listener: Listener<Kept>,
+  listener: CollectionListener<Kept>,
 ): Promise<Position<T, Kept> | undefined> {
   for (const path of "paths" in wanted ? wanted.paths : [wanted.path]) {
     const collection = { ...wanted, path };
@@ -184,7 +188,7 @@ function isNotServed(wanted: object, error: unknown): boolean {
 async function* watch<T extends KubeObject, Kept>(
   server: ApiServer,
   { collection, version }: Position<T, Kept>,
-  listener: Listener<Kept>,
+  listener: CollectionListener<Kept>,
   { random, signal }: { readonly random: Random; readonly signal: AbortSignal },
 ): AsyncGenerator<string> {
   const seconds = Math.round(watchSeconds * (1 + randomFraction(random)));
@@ -198,7 +202,7 @@ async function* watch<T extends KubeObject, Kept>(
   for await (const { type, object } of server.stream<WatchEvent<T>>(path, limit)) {
     if (type === "ERROR") {
       const { code = 500, message = "the watch failed" } = object as Status;
-      throw refusal(code, message, collection.path);
+      throw apiServerError(code, message, collection.path);
     }
     if (type === "DELETED") naming(object, () => listener.remove(collection.keep(object)));
     else if (type !== "BOOKMARK") naming(object, () => listener.set(collection.keep(object)));

@@ -1,17 +1,17 @@
 /** The agent's decisions: whether the network works, and which addresses are reclaimed. */
 import { describe, expect, it } from "vitest";
 import { Orphans, orphanedAfterMs } from "./orphans.ts";
-import { badAfterMs, goodAfterMs, Verdict } from "./verdict.ts";
+import { badAfterMs, ControllerVerdict, goodAfterMs } from "./verdict.ts";
 
 describe("the verdict on a host's network", () => {
   it("is good at the first good look, and undecided before", () => {
-    const verdict = new Verdict();
+    const verdict = new ControllerVerdict();
     expect(verdict.update(0, false)).toBeUndefined();
     expect(verdict.update(1, true)).toBe(true);
   });
 
   it("outlives a short problem, however often it comes", () => {
-    const verdict = new Verdict();
+    const verdict = new ControllerVerdict();
     verdict.update(0, true);
     for (let now = 1; now < 10 * badAfterMs; now += badAfterMs / 2) {
       expect(verdict.update(now, false)).toBe(true);
@@ -20,7 +20,7 @@ describe("the verdict on a host's network", () => {
   });
 
   it("turns bad when a problem stays, and good again when it is over for a while", () => {
-    const verdict = new Verdict();
+    const verdict = new ControllerVerdict();
     verdict.update(0, true);
     verdict.update(1, false);
     expect(verdict.update(badAfterMs, false)).toBe(true);

@@ -1,6 +1,6 @@
 /** The changes of a Node that end the node role of its host. */
 import { expect, test } from "vitest";
-import { Departure } from "./departure.ts";
+import { NodeDeparture } from "./departure.ts";
 
 /** The Node at each change: its condition's reason, or undefined while it does not exist. */
 test.each([
@@ -14,7 +14,7 @@ test.each([
   [["WeaveWorks", undefined, "WeaveWorks"], ""],
   [[undefined, undefined], ""],
 ])("%j: %s", (reasons, expected) => {
-  const departure = new Departure();
+  const departure = new NodeDeparture();
   for (const reason of reasons)
     departure.update(
       reason === undefined ? undefined : { network: { type: "NetworkUnavailable", status: "", reason } },

@@ -2,7 +2,7 @@
 import { networkReasons } from "./network-condition.ts";
 import type { NodeFacts } from "./nodes.ts";
 
-export class Departure {
+export class NodeDeparture {
   /** Whether this agent has seen its Node, and the Node is gone now. */
   isNodeDeleted = false;
   /**

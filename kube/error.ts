@@ -35,7 +35,7 @@ export function unwritable(folder: string, cause: unknown): WeaveError {
 }
 
 /** Converts an HTTP error status of the API server, and the server's message, to a `WeaveError`. */
-export function refusal(status: number, message: string, path: string): WeaveError {
+export function apiServerError(status: number, message: string, path: string): WeaveError {
   if (status === 409) return kubeError("KUBE_CONFLICT", message, { path });
   if (status === 410) return kubeError("KUBE_VERSION_GONE", message, { path });
   return kubeError("KUBE_REFUSED", `the API server refuses ${path} with ${status}: ${message}`, { path, status });

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { WeaveClient } from "../api/client.ts";
 import { ApiServer } from "./api-server.ts";
-import { HostNetwork } from "./host-network.ts";
+import { NodeNetwork } from "./host-network.ts";
 import { Nodes } from "./nodes.ts";
 
 let folder: string;
@@ -29,7 +29,7 @@ async function look(): Promise<readonly string[]> {
     now: () => 0,
     say: (_level: string, event: string) => void said.push(event),
   };
-  await new HostNetwork(parts, { binDir: folder, confDir: folder }).reconcile();
+  await new NodeNetwork(parts, { binDir: folder, confDir: folder }).reconcile();
   return said;
 }
 

@@ -27,7 +27,7 @@ import { networkConditionOf, networkReasons, removedCondition } from "./network-
 import { meshAddresses, meshAddressesMax } from "./nodes.ts";
 import { onlyFamily, rangeRefusal, serviceRanges } from "./service-ranges.ts";
 import type { Parts, Progress } from "./surroundings.ts";
-import { Verdict } from "./verdict.ts";
+import { ControllerVerdict } from "./verdict.ts";
 
 /**
  * How long the network must work before the agent clears the controller's "router not ready" condition. The router may
@@ -35,11 +35,11 @@ import { Verdict } from "./verdict.ts";
  */
 const provenAfterMs: Millis = 10_000;
 
-export class HostNetwork {
+export class NodeNetwork {
   readonly #parts: Parts;
   readonly #folders: CniFolders;
   readonly #pluginProblem: () => string;
-  readonly #verdict = new Verdict();
+  readonly #verdict = new ControllerVerdict();
   #works: boolean | undefined;
   /** The host's own addresses on the mesh. Undefined if it has none yet. */
   #addresses: readonly string[] | undefined;

@@ -3,23 +3,23 @@
  * fields, and are not passed on to the listeners.
  */
 import { isSameJson } from "../base/json/values.ts";
-import type { Listener } from "./collection.ts";
+import type { CollectionListener } from "./collection.ts";
 
-export interface Named<Kept> {
+export interface NamedObject<Kept> {
   /** A name that is unique within the kind: `shop/web-1`, or just `shop` for an object without a namespace. */
   readonly name: string;
   /** The fields to cache. If undefined, the object is treated as absent. */
   readonly object: Kept | undefined;
 }
 
-export class Mirror<Kept, Given = Named<Kept>> implements Listener<Given> {
+export class Mirror<Kept, Given = NamedObject<Kept>> implements CollectionListener<Given> {
   /** Whether the first complete list of the objects has arrived. */
   isKnown = false;
-  readonly #named: (given: Given) => Named<Kept>;
+  readonly #named: (given: Given) => NamedObject<Kept>;
   readonly #byName = new Map<string, Kept>();
   readonly #listeners: ((names: readonly string[]) => void)[] = [];
 
-  constructor(named = (given: Given) => given as Named<Kept>) {
+  constructor(named = (given: Given) => given as NamedObject<Kept>) {
     this.#named = named;
   }
 
@@ -52,12 +52,12 @@ export class Mirror<Kept, Given = Named<Kept>> implements Listener<Given> {
     return [...this.#byName.values()];
   }
 
-  #change(entry: Named<Kept>): void {
+  #change(entry: NamedObject<Kept>): void {
     if (this.#put(entry)) for (const noted of this.#listeners) noted([entry.name]);
   }
 
   /** Stores or deletes the object, and returns whether that changed the cache. */
-  readonly #put = ({ name, object }: Named<Kept>): boolean => {
+  readonly #put = ({ name, object }: NamedObject<Kept>): boolean => {
     if (isSameJson(object, this.#byName.get(name))) return false;
     if (object === undefined) this.#byName.delete(name);
     else this.#byName.set(name, object);

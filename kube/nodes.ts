@@ -61,14 +61,14 @@ export const meshAddressesMax = 32;
 const namedMax = 10;
 
 /** Returns the names of the nodes as an abridged list, for use in a message. */
-export function namesOf(nodes: readonly { readonly name: string }[]): string {
+export function nodeNamesText(nodes: readonly { readonly name: string }[]): string {
   const names = nodes.map(({ name }) => name);
   return abridged(names, namedMax);
 }
 
 export class Nodes extends Mirror<NodeFacts, Node> {
   constructor() {
-    super((node) => ({ name: node.metadata.name, object: factsOf(node) }));
+    super((node) => ({ name: node.metadata.name, object: nodeFacts(node) }));
   }
 }
 
@@ -86,7 +86,7 @@ export function siteAddresses({ metadata }: Node): readonly string[] {
   return (metadata.annotations?.["alpha.kubernetes.io/provided-node-ip"] ?? "").split(",", 2).filter(isIp);
 }
 
-export function factsOf(node: Node): NodeFacts {
+export function nodeFacts(node: Node): NodeFacts {
   const { metadata, status } = node;
   const addressesOf = (kind: string) =>
     (status?.addresses ?? []).flatMap(({ type, address }) => (type === kind && isIp(address) ? [address] : []));

@@ -49,13 +49,13 @@ export interface Condition {
   readonly message?: string;
 }
 
-export interface Pod extends NamespacedObject {
+export interface KubePod extends NamespacedObject {
   readonly metadata: NamespacedObject["metadata"] & { readonly uid: string };
   readonly spec: {
     readonly nodeName?: string;
     readonly hostNetwork?: boolean;
-    readonly containers: readonly Container[];
-    readonly initContainers?: readonly Container[];
+    readonly containers: readonly KubeContainer[];
+    readonly initContainers?: readonly KubeContainer[];
   };
   readonly status?: {
     readonly phase?: string;
@@ -67,7 +67,7 @@ export interface Pod extends NamespacedObject {
   };
 }
 
-export interface Container {
+export interface KubeContainer {
   /** `Always` marks a sidecar: an init container that runs as long as the pod. */
   readonly restartPolicy?: string;
   readonly ports?: readonly ContainerPort[];

@@ -8,13 +8,13 @@ import { formatCidr } from "../base/address.ts";
 import { recordTag } from "../host/containers/attachment.ts";
 import { listAttached } from "../host/containers/endpoint-files.ts";
 import { type Collection, listAll } from "./collection.ts";
-import type { Pod } from "./objects.ts";
+import type { KubePod } from "./objects.ts";
 import { Orphans } from "./orphans.ts";
 import type { Parts, Progress } from "./surroundings.ts";
 
 export class Pods {
   /** The pods of this node, each reduced to the short tag made from its UID. Attachments refer to a pod by that tag. */
-  readonly collection: Collection<Pod, string>;
+  readonly collection: Collection<KubePod, string>;
   readonly #parts: Parts;
   readonly #orphans = new Orphans();
 

@@ -8,7 +8,7 @@ import type { WeaveError } from "../base/error.ts";
 import type { Millis } from "../base/time.ts";
 import { coalesced } from "../host/serialize.ts";
 import { ClusterState } from "./cluster-state.ts";
-import { follow, type Pacing } from "./collection.ts";
+import { follow, type RetryTiming } from "./collection.ts";
 import { Mirror } from "./mirror.ts";
 import { keepClusterPolicy, keepNamespace, keepPod, keepPolicy } from "./policy-objects.ts";
 import { repeat, Trigger } from "./repeat.ts";
@@ -34,7 +34,7 @@ export class Policies implements Activity {
   /** Why the router did not accept the last request. */
   problem: string | undefined;
   readonly #parts: Pick<Parts, "server" | "router" | "nodes" | "say">;
-  readonly #pacing: Pacing;
+  readonly #pacing: RetryTiming;
   readonly #cluster: ClusterState;
   readonly #changed = new Trigger();
   /** The last logged error of the API server. It is cleared when the server next sends an update. */
@@ -45,7 +45,7 @@ export class Policies implements Activity {
   /** The request to the router that has not returned yet. */
   #request: Promise<unknown> | undefined;
 
-  constructor(parts: Pick<Parts, "server" | "router" | "nodes" | "say">, pacing: Pacing) {
+  constructor(parts: Pick<Parts, "server" | "router" | "nodes" | "say">, pacing: RetryTiming) {
     this.#parts = parts;
     this.#pacing = pacing;
     const noted = () => {

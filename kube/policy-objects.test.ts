@@ -1,11 +1,11 @@
 /** The fields of the API server's objects that are sent to the router. */
 import { describe, expect, it } from "vitest";
-import type { Pod } from "./objects.ts";
+import type { KubePod } from "./objects.ts";
 import { keepPod } from "./policy-objects.ts";
 
 const metadata = { namespace: "shop", name: "web-1", uid: "u1", resourceVersion: "7", labels: { app: "web" } };
 
-function pod(spec: Partial<Pod["spec"]> = {}, status: Pod["status"] = {}): Pod {
+function pod(spec: Partial<KubePod["spec"]> = {}, status: KubePod["status"] = {}): KubePod {
   return { metadata, spec: { containers: [{}], ...spec }, status };
 }
 

@@ -13,16 +13,16 @@ import {
   routeLengthMax,
 } from "../api/policy-types.ts";
 import { isWeaveLabel } from "../host/runtimes/container-labels.ts";
-import type { Named } from "./mirror.ts";
+import type { NamedObject } from "./mirror.ts";
 import type { NodeFacts } from "./nodes.ts";
-import type { ClusterNetworkPolicy, KubeObject, NetworkPolicy, Pod } from "./objects.ts";
+import type { ClusterNetworkPolicy, KubeObject, KubePod, NetworkPolicy } from "./objects.ts";
 import { type SplitLabels, splitLabels } from "./surplus-labels.ts";
 
-export function keepNamespace({ metadata: { name, labels } }: KubeObject): Named<NamespaceObject & SplitLabels> {
+export function keepNamespace({ metadata: { name, labels } }: KubeObject): NamedObject<NamespaceObject & SplitLabels> {
   return { name, object: { name, ...splitLabels(labels) } };
 }
 
-export function keepPod({ metadata, spec, status = {} }: Pod): Named<PodObject & SplitLabels> {
+export function keepPod({ metadata, spec, status = {} }: KubePod): NamedObject<PodObject & SplitLabels> {
   const { namespace, name, uid, labels } = metadata;
   const { phase, podIP, podIPs = podIP === undefined ? [] : [{ ip: podIP }] } = status;
   const isPod = spec.hostNetwork !== true && phase !== "Succeeded" && phase !== "Failed";
@@ -44,22 +44,25 @@ export interface KeptPolicy extends Pick<PolicyObject, "metadata"> {
   readonly types: readonly ("Ingress" | "Egress")[];
 }
 
-export function keepPolicy({ metadata: { namespace, name }, spec = {} }: NetworkPolicy): Named<KeptPolicy> {
+export function keepPolicy({ metadata: { namespace, name }, spec = {} }: NetworkPolicy): NamedObject<KeptPolicy> {
   // The API server always fills in `policyTypes`.
   const types = spec.policyTypes ?? ["Ingress", "Egress"];
   return { name: `${namespace}/${name}`, object: { metadata: { namespace, name }, text: JSON.stringify(spec), types } };
 }
 
-export function keepClusterPolicy({ metadata: { name }, spec }: ClusterNetworkPolicy): Named<ClusterPolicyObject> {
+export function keepClusterPolicy({
+  metadata: { name },
+  spec,
+}: ClusterNetworkPolicy): NamedObject<ClusterPolicyObject> {
   return { name, object: { metadata: { name }, spec } };
 }
 
-export function keepNode({ name, labels, underlay, mesh }: NodeFacts): Named<NodeObject> {
+export function keepNode({ name, labels, underlay, mesh }: NodeFacts): NamedObject<NodeObject> {
   return { name, object: { name, labels, addresses: underlay, meshAddresses: mesh } };
 }
 
 /** The named ports of the containers that run as long as the pod. */
-function namedPorts({ containers, initContainers = [] }: Pod["spec"]): readonly NamedPort[] {
+function namedPorts({ containers, initContainers = [] }: KubePod["spec"]): readonly NamedPort[] {
   const sidecars = initContainers.filter(({ restartPolicy }) => restartPolicy === "Always");
   return [...containers, ...sidecars]
     .flatMap(({ ports = [] }) => ports)

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { WeaveClient } from "../api/client.ts";
-import { type Probes, serveProbes } from "./probes.ts";
+import { type HealthProbes, serveProbes } from "./probes.ts";
 import { whyNoPackets } from "./readiness.ts";
 
 async function listening() {
@@ -14,7 +14,7 @@ async function listening() {
 
 /** Returns the function that asks for a path, and gives the status. */
 async function serve(
-  probes: Probes,
+  probes: HealthProbes,
   beforeProbes = async (_port: number) => {},
 ): Promise<(path: string) => Promise<number>> {
   const { server, port } = await listening();

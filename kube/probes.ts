@@ -12,7 +12,7 @@ import { ignoreError } from "../base/ignored-errors.ts";
 import { coalesced } from "../host/serialize.ts";
 import { kubeError } from "./error.ts";
 
-export interface Probes {
+export interface HealthProbes {
   /** Answers `GET /ready`. Resolves to the reason why packets do not pass, or to "" if they do. */
   ready(): Promise<string>;
   /** Answers `GET /live`. Rejects or hangs if a restart of the pod's process may help. */
@@ -24,7 +24,7 @@ const connectionsMax = 512;
 const requestMs = 5_000;
 
 /** Serves until `signal` aborts. @throws KUBE_CONFIG_INVALID if the port is taken */
-export async function serveProbes(port: number, probes: Probes, signal: AbortSignal): Promise<void> {
+export async function serveProbes(port: number, probes: HealthProbes, signal: AbortSignal): Promise<void> {
   const checks = new Map([
     ["/ready", coalesced(() => probes.ready())],
     ["/live", coalesced(() => probes.live().then(() => ""))],

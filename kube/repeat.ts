@@ -1,5 +1,5 @@
 /** Runs one part of the agent after each event that concerns it, with back-off after a failure. */
-import { backoffMs, type Pacing } from "./collection.ts";
+import { type RetryTiming, watchBackoffMs } from "./collection.ts";
 import type { Say } from "./surroundings.ts";
 
 /** Wakes one waiting task. If the trigger fires while the task is busy, the task's next `wait` returns at once. */
@@ -22,7 +22,7 @@ interface Part {
   readonly pause: () => Promise<unknown>;
 }
 
-interface Surroundings extends Pacing {
+interface Surroundings extends RetryTiming {
   readonly say: Say;
 }
 
@@ -40,7 +40,7 @@ export async function repeat(part: Part, { sleep, random, say }: Surroundings, s
       const { message } = error as Error;
       if (message !== said) say("warn", "part-failed", { part: part.name, reason: message });
       said = message;
-      await sleep(backoffMs(failures++, random));
+      await sleep(watchBackoffMs(failures++, random));
     }
   }
 }

@@ -1,7 +1,7 @@
 /** Which nodes a router dials, and at which of their addresses. */
 import { describe, expect, it } from "vitest";
 import type { PeerKey } from "../base/host-id.ts";
-import { factsOf } from "./nodes.ts";
+import { nodeFacts } from "./nodes.ts";
 import { dialledBy, giveUpMs, headStartMs, longHeadStartMs, type MeshView, Targets } from "./targets.ts";
 
 const node = (name: string, internal: string[] = [], external: string[] = []) => ({
@@ -49,7 +49,7 @@ it("a Node names only IP addresses to dial, and few", () => {
     ...of("ExternalIP", "example.com", "203.0.113.1:22", "2001:db8::1"),
     ...of("InternalIP", ...internal),
   ];
-  expect(factsOf({ metadata: { name: "a" }, status: { addresses } })).toMatchObject({
+  expect(nodeFacts({ metadata: { name: "a" }, status: { addresses } })).toMatchObject({
     internal: internal.slice(0, 4),
     external: ["2001:db8::1"],
     underlay: [...internal, "2001:db8::1"],

@@ -8,7 +8,7 @@ import type { Millis } from "../base/time.ts";
 export const badAfterMs: Millis = 30_000;
 export const goodAfterMs: Millis = 4_000;
 
-export class Verdict {
+export class ControllerVerdict {
   #works: boolean | undefined;
   /** The time since which every check has contradicted the current verdict on whether the network works. */
   #otherwiseSince: Millis | undefined;

@@ -27,7 +27,7 @@ import { RejectedRecords } from "./rejected-records.ts";
 import { LinkGraph } from "./routes/link-graph.ts";
 import { Routes } from "./routes/routes.ts";
 import { deltasOf, type MergeOutcome, type News, peersMax, Topology, unverifiedPerDeltaMax } from "./topology.ts";
-import { topologyViewOf } from "./topology-view.ts";
+import { createTopologyView } from "./topology-view.ts";
 import { decodeTopologyDelta } from "./wire.ts";
 
 /** The prefix of the store keys under which peers' topology records are persisted. The peer's key follows it. */
@@ -480,7 +480,7 @@ export class KnownMesh {
   }
 
   #deriveView(): TopologyView {
-    return topologyViewOf({
+    return createTopologyView({
       self: this.#self,
       connectionLimit: this.#connectionLimit,
       nameOf: this.#deps.nameOf,

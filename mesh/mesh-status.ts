@@ -9,7 +9,7 @@ import { linkAddress } from "../base/link-address.ts";
 import type { Millis } from "../base/time.ts";
 import type { Connection } from "./connections/connection.ts";
 import type { ConnectionMaker } from "./connections/connection-maker.ts";
-import { type Destination, isPeerFull, needsUserAction } from "./connections/destination.ts";
+import { type DialDestination, isPeerFull, needsUserAction } from "./connections/destination.ts";
 import type { Neighbours } from "./connections/neighbours.ts";
 import type { ConnectionStatus, TopologyView } from "./mesh-types.ts";
 
@@ -36,7 +36,7 @@ export function connectionStatuses(
       .filter(({ state, isTcp }) => state === "active" && isTcp)
       .flatMap(({ endpoints }) => endpoints.flatMap((endpoint) => [endpoint.host, formatEndpoint(endpoint)])),
   );
-  const isSpare = ({ target = "" }: Destination) => reached.has(target);
+  const isSpare = ({ target = "" }: DialDestination) => reached.has(target);
   const tried = [...maker.destinations, ...maker.failingFronts].filter(
     (destination) =>
       destination.state !== "connected" &&
@@ -77,7 +77,7 @@ export function connectionStatuses(
  * Whether a destination needs no row: its peer is stale and so has a row already, or the peer is at its connection
  * limit but reachable through others.
  */
-function isShownOtherwise({ peer, lastEnd }: Destination, view: TopologyView): boolean {
+function isShownOtherwise({ peer, lastEnd }: DialDestination, view: TopologyView): boolean {
   const known = peer === undefined ? undefined : view.peers.get(peer);
   return known !== undefined && (known.stale || (known.reachable && isPeerFull(lastEnd)));
 }
@@ -139,7 +139,7 @@ function openState({ state }: Connection): ConnectionStatus["state"] {
 
 function waitingStatus(
   now: Millis,
-  destination: Destination,
+  destination: DialDestination,
   view: TopologyView,
   maker: ConnectionMaker,
 ): ConnectionStatus {
@@ -161,7 +161,7 @@ function waitingStatus(
   };
 }
 
-function waitingState({ lastEnd }: Destination, isReached: boolean): ConnectionStatus["state"] {
+function waitingState({ lastEnd }: DialDestination, isReached: boolean): ConnectionStatus["state"] {
   if (lastEnd === undefined) return "connecting";
   if (needsUserAction(lastEnd)) return "failed";
   return isReached && isPeerFull(lastEnd) ? "not-needed" : "retrying";

@@ -193,14 +193,14 @@ export type MeshOutput =
 /** An immutable snapshot of the topology and its routes. `peers` includes this host. */
 export interface TopologyView {
   readonly self: PeerKey;
-  readonly peers: ReadonlyMap<PeerKey, PeerView>;
+  readonly peers: ReadonlyMap<PeerKey, MeshPeerView>;
   readonly routes: GossipRoutes & {
     /** Next hops to `destination`: the shortest path first, then other neighbours that lead there without us. */
     nextHops(destination: PeerKey): readonly PeerKey[];
   };
 }
 
-export interface PeerView {
+export interface MeshPeerView {
   readonly key: PeerKey;
   readonly id: HostId;
   readonly name: string;
@@ -360,7 +360,7 @@ export interface ConnectionStatus {
    * - `established`: the connection is active.
    * - `retrying`: the last attempt failed.
    * - `failed`: the last attempt failed, and only the user can fix the cause.
-   * - `stale`: the connection was lost, but the peer's datapath answers (see `PeerView`).
+   * - `stale`: the connection was lost, but the peer's datapath answers (see `MeshPeerView`).
    * - `not-needed`: the target is at its connection limit, and is reachable through other peers.
    */
   readonly state: "connecting" | "pending" | "established" | "retrying" | "failed" | "stale" | "not-needed";

@@ -25,7 +25,7 @@ import { dialLimitMs, isPeerFull, rankOf } from "./connections/destination.ts";
 import { FailedConnections, isUneventful } from "./connections/failed-connections.ts";
 import { OwnLaunch } from "./connections/launch-proof.ts";
 import { type NeighbourDeps, Neighbours } from "./connections/neighbours.ts";
-import { PeerAdmission, type Refusal } from "./connections/peer-admission.ts";
+import { type AdmissionRefusal, PeerAdmission } from "./connections/peer-admission.ts";
 import { ReachabilityCheck } from "./connections/reachability-check.ts";
 import { stalenessAfter } from "./connections/stale-neighbours.ts";
 import { StoredTargets } from "./connections/stored-targets.ts";
@@ -439,7 +439,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     if (!this.#deps.members.mayConnect(remote.key)) this.#credentialsShown(connection, hello.credentials);
   }
 
-  #whyRefuse(connection: Connection): Refusal | undefined {
+  #whyRefuse(connection: Connection): AdmissionRefusal | undefined {
     const { remote, hello } = connection;
     assert(remote && hello, "the hello has arrived");
     if (this.#lifetime === "stopped") return { code: "stopping" };

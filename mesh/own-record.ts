@@ -19,9 +19,9 @@ import { type Millis, never } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
 import type { Fence } from "./fence.ts";
-import { type Link, type LinkId, linkIdOf } from "./packed-links.ts";
-import { counterMax, decodeRecord, linksOf, type PeerRecord, signRecord } from "./peer-record.ts";
-import { patchOf, type RecordPatch } from "./record-patch.ts";
+import { type LinkId, linkIdOf, type PeerLink } from "./packed-links.ts";
+import { counterMax, decodeRecord, linksOf, type PeerRecord, signPeerRecord } from "./peer-record.ts";
+import { buildPatch, type RecordPatch } from "./record-patch.ts";
 import { linksPerRecordMax } from "./wire.ts";
 
 export const ownRecordKey = "mesh/self";
@@ -262,7 +262,7 @@ export class OwnRecord {
       isStub: this.#options.relays === false,
       connectionLimit,
     };
-    const record = signRecord(this.#crypto, identity.seed, content);
+    const record = signPeerRecord(this.#crypto, identity.seed, content);
     const patch = this.#patchTo(now, record);
     // Only the incarnation must survive a power cut. The links matter only if the datapath process survives too.
     const isCache = this.#published?.incarnation === record.incarnation;
@@ -289,7 +289,7 @@ export class OwnRecord {
     this.#touched = this.#touched.filter(({ at }) => now - at < patchedMs).slice(1 - patchedVersions);
     this.#touched.push({ at: now, links: changedBetween(before, record) });
     const touched = new Set(this.#touched.flatMap(({ links }) => links));
-    const patch = patchOf(record, record.version - this.#touched.length, touched);
+    const patch = buildPatch(record, record.version - this.#touched.length, touched);
     return 2 * patch.bytes.length < record.bytes.length ? patch : undefined;
   }
 
@@ -297,11 +297,11 @@ export class OwnRecord {
    * Returns the links for the record. Of two peers whose keys begin with the same 8 bytes, only one is listed, because
    * a packed link holds no more of the key. Only an attacker has such keys.
    */
-  #listedLinks(): readonly Link[] {
+  #listedLinks(): readonly PeerLink[] {
     return [...this.#links]
       .map(([peer, { remote, outbound }]) => ({ peer, remote, outbound }))
       .sort((a, b) => (a.peer < b.peer ? -1 : 1))
-      .filter(({ peer }, at, all) => at === 0 || linkIdOf(peer) !== linkIdOf((all[at - 1] as Link).peer))
+      .filter(({ peer }, at, all) => at === 0 || linkIdOf(peer) !== linkIdOf((all[at - 1] as PeerLink).peer))
       .slice(0, linksPerRecordMax);
   }
 
@@ -324,7 +324,7 @@ export function storedRecord({ bytes, linked }: PeerRecord): Uint8Array {
 
 /** The ids of the links that were added, changed or removed. */
 function changedBetween(before: PeerRecord, after: PeerRecord): readonly LinkId[] {
-  const said = ({ remote, outbound }: Link) => `${outbound} ${remote}`;
+  const said = ({ remote, outbound }: PeerLink) => `${outbound} ${remote}`;
   const old = new Map(linksOf(before).map((link) => [link.peer, said(link)]));
   const changed = linksOf(after)
     .filter((link) => old.get(link.peer) !== said(link))

@@ -22,7 +22,7 @@ import { addressTextMax, linksPerRecordMax } from "./wire.ts";
 /** The first 16 hex digits of a peer's key. */
 export type LinkId = string & { readonly linkId: unique symbol };
 
-export interface Link {
+export interface PeerLink {
   readonly peer: PeerKey;
   /** The peer's address: `host:port` if the record's owner dialled the peer, or only the host if the peer dialled. */
   readonly remote: string;
@@ -39,7 +39,7 @@ export function linkIdOf(key: PeerKey): LinkId {
 }
 
 /** Encodes one link. `packLinks` concatenates the results, sorted by peer. */
-function packLink({ peer, remote, outbound }: Link): Uint8Array {
+function packLink({ peer, remote, outbound }: PeerLink): Uint8Array {
   const port = /:(\d{1,5})$/.exec(remote);
   const host = parseIpv4(port ? remote.slice(0, port.index) : remote);
   const head = new Uint8Array(headLength);
@@ -61,7 +61,7 @@ function remoteOf(host: number, port: string | undefined): string {
   return port === undefined ? formatIpv4(host) : `${formatIpv4(host)}:${Number(port)}`;
 }
 
-export function packLinks(links: readonly Link[]): Uint8Array {
+export function packLinks(links: readonly PeerLink[]): Uint8Array {
   return joinBytes(links.toSorted((a, b) => (a.peer < b.peer ? -1 : 1)).map(packLink));
 }
 

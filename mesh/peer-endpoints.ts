@@ -6,7 +6,7 @@
 import { type Endpoint, formatEndpoint, parseHostPort } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { linkAddress } from "../base/link-address.ts";
-import type { Link } from "./packed-links.ts";
+import type { PeerLink } from "./packed-links.ts";
 import { linkTo, type PeerRecord } from "./peer-record.ts";
 
 /** The maximum number of candidate endpoints for one peer. */
@@ -60,8 +60,12 @@ export function throughMapping(seen: Endpoint, mapped: Endpoint | undefined): En
 }
 
 /** Yields the links to `peer` in its neighbours' records. Links through tunnels or datagrams are only a last resort. */
-function* sightingsOf(records: ReadonlyMap<PeerKey, PeerRecord>, peer: PeerRecord, notBy: PeerKey): Generator<Link> {
-  const guesses: Link[] = [];
+function* sightingsOf(
+  records: ReadonlyMap<PeerKey, PeerRecord>,
+  peer: PeerRecord,
+  notBy: PeerKey,
+): Generator<PeerLink> {
+  const guesses: PeerLink[] = [];
   let isSeen = false;
   for (const key of peer.linked) {
     if (key === notBy) continue;
@@ -78,7 +82,7 @@ function* sightingsOf(records: ReadonlyMap<PeerKey, PeerRecord>, peer: PeerRecor
   if (!isSeen) yield* guesses;
 }
 
-function endpointOf(sighting: Link, port: number): Endpoint | undefined {
+function endpointOf(sighting: PeerLink, port: number): Endpoint | undefined {
   const parsed = parseHostPort(sighting.remote, port);
   return parsed && (sighting.outbound ? parsed : { host: parsed.host, port });
 }

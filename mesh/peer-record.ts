@@ -33,15 +33,15 @@ import {
   findLink,
   forEachLink,
   idAt,
-  type Link,
   type LinkId,
   outboundAt,
+  type PeerLink,
   packLinks,
   remoteAt,
 } from "./packed-links.ts";
 import { isPort } from "./wire.ts";
 
-export const recordBytesMax = 131_072;
+export const peerRecordBytesMax = 131_072;
 /** The highest incarnation or version that is accepted. It leaves room in 32 bits to count one higher. */
 export const counterMax = 0xffff_0000;
 
@@ -76,7 +76,7 @@ export interface PeerRecord {
 }
 
 export type RecordContent = Pick<PeerRecord, "publicKey" | "incarnation" | "version" | "port" | "withdrawn"> & {
-  readonly links: readonly Link[];
+  readonly links: readonly PeerLink[];
   readonly isStub?: boolean;
   readonly connectionLimit?: number;
 };
@@ -84,7 +84,7 @@ export type RecordContent = Pick<PeerRecord, "publicKey" | "incarnation" | "vers
 /** Returns the full key of the known peer that a link's id stands for, or undefined if no such peer is known. */
 export type KeyOfId = (id: LinkId) => PeerKey | undefined;
 
-export function signRecord(crypto: Crypto, seed: Uint8Array, content: RecordContent): PeerRecord {
+export function signPeerRecord(crypto: Crypto, seed: Uint8Array, content: RecordContent): PeerRecord {
   const links = content.links.toSorted((a, b) => (a.peer < b.peer ? -1 : 1));
   const packed = packLinks(links);
   const { links: _, ...said } = content;
@@ -151,8 +151,8 @@ export function resolveLink(record: PeerRecord, { key: peer, publicKey }: PeerRe
 }
 
 /** Decodes the record's links to known peers, sorted by key. Each call costs O(links). */
-export function linksOf({ packed, linked }: PeerRecord): readonly Link[] {
-  const links: Link[] = [];
+export function linksOf({ packed, linked }: PeerRecord): readonly PeerLink[] {
+  const links: PeerLink[] = [];
   forEachLink(packed, (at) => {
     const peer = linked[links.length];
     if (peer?.startsWith(idAt(packed, at))) links.push(linkAt(packed, at, peer));
@@ -160,12 +160,12 @@ export function linksOf({ packed, linked }: PeerRecord): readonly Link[] {
   return links;
 }
 
-export function linkTo({ packed, linked }: PeerRecord, { key, publicKey }: PeerRecord): Link | undefined {
+export function linkTo({ packed, linked }: PeerRecord, { key, publicKey }: PeerRecord): PeerLink | undefined {
   const at = lists(linked, key) ? findLink(packed, publicKey) : undefined;
   return at === undefined ? undefined : linkAt(packed, at, key);
 }
 
-function linkAt(packed: Uint8Array, at: number, peer: PeerKey): Link {
+function linkAt(packed: Uint8Array, at: number, peer: PeerKey): PeerLink {
   return { peer, remote: remoteAt(packed, at), outbound: outboundAt(packed, at) };
 }
 
@@ -201,7 +201,7 @@ function decodeUnresolved(
   crypto: Crypto,
   bytes: Uint8Array,
 ): Result<{ readonly record: PeerRecord; readonly linkIds: readonly LinkId[] }> {
-  const signed = bytes.length > recordBytesMax ? undefined : openRecord(crypto, bytes);
+  const signed = bytes.length > peerRecordBytesMax ? undefined : openRecord(crypto, bytes);
   if (signed === undefined) return failed("record-length");
   const decoded = decodeSafely(signed.content, (content) => mesh.PeerRecord.decode(limitedReader(content)));
   if (!decoded.ok) return decoded;
@@ -237,7 +237,7 @@ export function verifyRecord(crypto: Crypto, record: PeerRecord): boolean {
 }
 
 /** Total order of the records of one peer: positive when `a` supersedes `b`. */
-export function compareRecords(a: PeerRecord, b: PeerRecord): number {
+export function comparePeerRecords(a: PeerRecord, b: PeerRecord): number {
   const order = a.incarnation - b.incarnation || a.version - b.version;
   if (order !== 0) return order;
   if (a.id === b.id) return 0;

@@ -10,8 +10,8 @@ import { rates, signatureCost } from "../gossip/budgets.ts";
 import { Fence } from "./fence.ts";
 import { OwnRecord } from "./own-record.ts";
 import { checkLinks, countLinks, findLink, forEachLink, packLinks, remoteAt } from "./packed-links.ts";
-import { decodeRecord, linksOf, type PeerRecord, signRecord } from "./peer-record.ts";
-import { decodePatch, patchOf, type RecordPatch } from "./record-patch.ts";
+import { decodeRecord, linksOf, type PeerRecord, signPeerRecord } from "./peer-record.ts";
+import { buildPatch, decodePatch, type RecordPatch } from "./record-patch.ts";
 import { identities, keyOf, recordOf } from "./testing/records.ts";
 import { Topology } from "./topology.ts";
 import { encodeTopologyDelta } from "./wire.ts";
@@ -181,7 +181,7 @@ describe("a link to a peer without a record yet", () => {
         return { peer, remote: "10.0.0.1:6783", outbound: true };
       });
       const rest = { incarnation: 1, version: 1, port: 1, withdrawn: false };
-      return signRecord(crypto, seed, { publicKey, links, ...rest }).bytes;
+      return signPeerRecord(crypto, seed, { publicKey, links, ...rest }).bytes;
     });
     const topology = knowing([]);
     const before = bytesUsed();
@@ -228,7 +228,7 @@ it("forged patches of a large record do not exhaust the budget of a relay that c
   }));
   const topology = new Topology(crypto, { self: keyOf(1), collectAfterMs: 1 });
   expect(topology.merge(recordOf(0, [], { links }).bytes).kind).toBe("news");
-  const forged = patchOf(recordOf(0, [], { version: 2 }), 1, new Set());
+  const forged = buildPatch(recordOf(0, [], { version: 2 }), 1, new Set());
   const payload = encodeTopologyDelta({ records: [], patches: [forged.bytes] });
   const checked = Array.from({ length: 1_000 }, () => topology.screen(payload, 0))
     .flat()

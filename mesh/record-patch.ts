@@ -42,7 +42,7 @@ const idLength = 8;
 const signatureLength = 64;
 
 /** Builds a patch that turns any version from `base` on into `record`. `touched` are the links changed since `base`. */
-export function patchOf(record: PeerRecord, base: number, touched: ReadonlySet<LinkId>): RecordPatch {
+export function buildPatch(record: PeerRecord, base: number, touched: ReadonlySet<LinkId>): RecordPatch {
   const { packed, incarnation, version } = record;
   const changed = linksOfIds(packed, touched);
   const gone = new Set(touched);

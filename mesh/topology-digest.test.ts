@@ -3,23 +3,23 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { toHex } from "../base/bytes.ts";
 import { seededRandom } from "../base/random.ts";
-import { identityOf } from "../crypto/identity.ts";
+import { deriveIdentity } from "../crypto/identity.ts";
 import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import { roundsMax } from "../gossip/anti-entropy.ts";
-import { type PeerRecord, signRecord } from "./peer-record.ts";
+import { type PeerRecord, signPeerRecord } from "./peer-record.ts";
 import { Topology } from "./topology.ts";
 import { decodeTopologyDelta } from "./wire.ts";
 
 const crypto = standInCrypto;
-const identities = Array.from({ length: 1_000 }, (_, i) => identityOf(crypto, seededRandom(5_000 + i).bytes(32)));
+const identities = Array.from({ length: 1_000 }, (_, i) => deriveIdentity(crypto, seededRandom(5_000 + i).bytes(32)));
 const allPeers = new Set(identities.map(({ key }) => key));
-const reader = identityOf(crypto, seededRandom(1).bytes(32));
+const reader = deriveIdentity(crypto, seededRandom(1).bytes(32));
 
 function recordOf(peer: number, version = 1, links = 0): PeerRecord {
   const { seed, publicKey } = identities[peer] as (typeof identities)[0];
   const linked = identities.slice(0, links).map(({ key }) => ({ peer: key, remote: "10.0.0.1:6783", outbound: true }));
   const rest = { incarnation: 1, port: 6783, withdrawn: false };
-  return signRecord(crypto, seed, { publicKey, version, links: linked, ...rest });
+  return signPeerRecord(crypto, seed, { publicKey, version, links: linked, ...rest });
 }
 
 function topologyOf(records: readonly PeerRecord[]): Topology {

@@ -8,7 +8,7 @@ import type { HostId, PeerKey } from "../base/host-id.ts";
 import { linkAddress } from "../base/link-address.ts";
 import type { Connection } from "./connections/connection.ts";
 import { isSelective } from "./connections/connection-choice.ts";
-import type { PeerView, TopologyView } from "./mesh-types.ts";
+import type { MeshPeerView, TopologyView } from "./mesh-types.ts";
 import type { OwnRecord } from "./own-record.ts";
 import { sightedUnderlay, throughMapping } from "./peer-endpoints.ts";
 import { linksOf, type PeerRecord } from "./peer-record.ts";
@@ -25,8 +25,8 @@ export interface ViewSources {
   readonly active: ReadonlyMap<PeerKey, Connection>;
 }
 
-export function topologyViewOf(sources: ViewSources): TopologyView {
-  const peers = new Map<PeerKey, PeerView>();
+export function createTopologyView(sources: ViewSources): TopologyView {
+  const peers = new Map<PeerKey, MeshPeerView>();
   for (const record of sources.records.values())
     if (!record.withdrawn || record.key === sources.self) peers.set(record.key, new RecordView(sources, record));
   return { self: sources.self, peers, routes: sources.routes.view() };
@@ -35,12 +35,12 @@ export function topologyViewOf(sources: ViewSources): TopologyView {
 /**
  * Whether a peer is *present*: reachable over control connections, or stale. The datapath and all features use this.
  */
-export function isPresent(peer: Pick<PeerView, "reachable" | "stale"> | undefined): boolean {
+export function isPresent(peer: Pick<MeshPeerView, "reachable" | "stale"> | undefined): boolean {
   return peer !== undefined && (peer.reachable || peer.stale);
 }
 
 /** The view of one peer. It computes the peer's endpoint and links lazily, because most are never read. */
-class RecordView implements PeerView {
+class RecordView implements MeshPeerView {
   readonly reachable: boolean;
   readonly stale: boolean;
   readonly #sources: ViewSources;
@@ -91,7 +91,7 @@ class RecordView implements PeerView {
     return this.#underlay && throughMapping(this.#underlay, this.#sources.mapped.get(this.key));
   }
 
-  get connections(): PeerView["connections"] {
+  get connections(): MeshPeerView["connections"] {
     return linksOf(this.#record);
   }
 }

@@ -22,12 +22,12 @@ import type { ChannelState, Screened } from "../gossip/gossip-types.ts";
 import { RecordDigest } from "../gossip/record-digest.ts";
 import { authorOf } from "../gossip/signed-record.ts";
 import { KeyIndex } from "./key-index.ts";
-import { compareRecords, decodeRecord, type PeerRecord, verifyRecord } from "./peer-record.ts";
+import { comparePeerRecords, decodeRecord, type PeerRecord, verifyRecord } from "./peer-record.ts";
 import { decodePatch, goesOnto, patched } from "./record-patch.ts";
 import { decodeTopologyDelta, encodeTopologyDelta, patchesPerDeltaMax, recordsPerDeltaMax } from "./wire.ts";
 
 /**
- * The most peers whose records are stored. With records of `recordBytesMax`, one member can make every host store at
+ * The most peers whose records are stored. With records of `peerRecordBytesMax`, one member can make every host store at
  * most 512 MiB. Decoding adds little: a record with 1,024 links to unknown peers has 15 kB and takes 18 kB of memory;
  * one with 100 known peers has 2 kB and takes 10 kB. Digests and the datapath's tables have room for three times as
  * many peers.
@@ -212,7 +212,7 @@ export class Topology implements ChannelState {
     const decoded = this.#decode(bytes);
     if (!decoded.ok) return { kind: "refused", reason: decoded.error };
     const record = decoded.value;
-    if (known && compareRecords(record, known) <= 0) return { kind: "known" };
+    if (known && comparePeerRecords(record, known) <= 0) return { kind: "known" };
     return { kind: "candidate", record };
   }
 

@@ -18,12 +18,12 @@ import { mesh } from "../base/generated/mesh.js";
 import { isIp } from "../base/ip.ts";
 import {
   anyBytes,
-  bytesOf,
+  bytesField,
   bytesUpTo,
   caseOf,
   decodeAs,
   encodeAs,
-  listOf,
+  listField,
   numberIn,
   printableUpTo,
   readCase,
@@ -59,7 +59,7 @@ const addressesMax = 8;
 const unixTimeMax = 253_402_300_800;
 
 // wire.proto explains the fields.
-const nonce = bytesOf(8);
+const nonce = bytesField(8);
 const address = printableUpTo(addressTextMax);
 
 const Hello = v.object({
@@ -70,7 +70,7 @@ const Hello = v.object({
   range: printableUpTo(64),
   rangeExplicit: v.boolean(),
   mode: unlessDefault(printableUpTo(16)),
-  meshId: bytesOf(0, 16),
+  meshId: bytesField(0, 16),
   credentials: unlessDefault(bytesUpTo(credentialsBytesMax)),
   tunnelled: unlessDefault(v.boolean()),
   address: v.fallback(v.optional(v.pipe(v.string(), v.check(isIp))), undefined),
@@ -85,7 +85,7 @@ export type Need = (typeof needs)[number];
  * A router's signature over its incarnation (launch counter) and boot nonce, which identify one run of the router (see
  * connections/launch-proof.ts).
  */
-const LaunchProof = v.object({ incarnation: v.number(), bootNonce: nonce, signature: bytesOf(64) });
+const LaunchProof = v.object({ incarnation: v.number(), bootNonce: nonce, signature: bytesField(64) });
 export type LaunchProof = v.InferOutput<typeof LaunchProof>;
 
 const controls = {
@@ -93,7 +93,7 @@ const controls = {
     caseOf("proof", {
       versionMin: v.number(),
       versionMax: v.number(),
-      secrets: listOf(bytesOf(secretProofBytes), secretsMax),
+      secrets: listField(bytesField(secretProofBytes), secretsMax),
       helloFollows: v.boolean(),
     }),
     v.check(({ versionMin, versionMax }) => versionMin >= 1 && versionMin <= versionMax),
@@ -120,7 +120,7 @@ const controls = {
     code: v.pipe(v.string(), v.regex(/^[a-z][a-z0-9-]{0,39}$/)),
     message: printableUpTo(reasonBytesMax),
     record: anyBytes,
-    alternatives: listOf(address, alternativesMax),
+    alternatives: listField(address, alternativesMax),
   }),
   accept: caseOf("accept", {}),
   fence: caseOf("fence", { firstAddress: address, secondAddress: address, twin: LaunchProof }),
@@ -173,9 +173,9 @@ export function decodeControl(bytes: Uint8Array): Result<Control> {
 
 const TopologyDelta = v.object({
   /** Signed records. Each is verified on its own, so that an invalid one does not affect the others. */
-  records: listOf(anyBytes, recordsPerDeltaMax),
+  records: listField(anyBytes, recordsPerDeltaMax),
   /** Encoded patches of records (record-patch.ts). */
-  patches: listOf(anyBytes, patchesPerDeltaMax),
+  patches: listField(anyBytes, patchesPerDeltaMax),
 });
 type TopologyDelta = v.InferOutput<typeof TopologyDelta>;
 

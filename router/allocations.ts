@@ -14,7 +14,7 @@ const checkEveryMs = 1_000;
  * other hosts refuse, the allocation fails early instead of waiting for its timeout.
  * @throws NOT_A_MEMBER, STORE_FULL
  */
-export function requestOf(
+export function wrapAllocationRequests(
   drive: RouterDrive,
   disk: Pick<FullDisk, "assertRoom">,
   clock: Clock,

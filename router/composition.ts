@@ -14,14 +14,14 @@ import type { EndpointTable } from "../features/containers/endpoint-table.ts";
 import type { Feature, FeatureContext, MeshContext } from "../features/feature.ts";
 import type { Kernel } from "../host/kernel/state.ts";
 import { startTasks } from "../host/system/periodic.ts";
-import { requestOf } from "./allocations.ts";
+import { wrapAllocationRequests } from "./allocations.ts";
 import { barrierFeature } from "./barrier/feature.ts";
 import type { RouterConfig } from "./config/config.ts";
 import type { RouterCore } from "./core.ts";
 import type { RouterDrive } from "./drive.ts";
 import { meshContextOf } from "./feature-context.ts";
 import { assertListed, FeatureList } from "./feature-list.ts";
-import { type Features, featuresOf } from "./features.ts";
+import { createFeatures, type Features } from "./features.ts";
 import { changeKinds, MeshChanges } from "./mesh-changes.ts";
 import type { Platform } from "./platform.ts";
 import type { FullDisk } from "./state/full-disk.ts";
@@ -74,13 +74,15 @@ export class Composition {
     this.barrier.track(drive);
     this.barrier.track(kernel);
     this.controllers = new Controllers({ clock, event: report, barrier: this.barrier });
-    this.request = requestOf(drive, disk, clock, () => list.all.flatMap((feature) => feature.avoidedSubnets?.() ?? []));
+    this.request = wrapAllocationRequests(drive, disk, clock, () =>
+      list.all.flatMap((feature) => feature.avoidedSubnets?.() ?? []),
+    );
     this.#changes = new MeshChanges(clock, report);
     drive.on(changeKinds, (output) => this.#changes.take(output));
   }
 
   /** Builds the features' context. */
-  contextOf({ proxyAddresses, ...host }: HostContext): FeatureContext & Pick<HostContext, "endpoints"> {
+  createContext({ proxyAddresses, ...host }: HostContext): FeatureContext & Pick<HostContext, "endpoints"> {
     const { config, core, drive, kernel, disk, clock, report } = this.#parts;
     const { request, controllers, barrier, list } = this;
     const mesh = meshContextOf(core, { request, feed: (input) => drive.feed(input) }, config, this.#changes);
@@ -99,10 +101,10 @@ export class Composition {
   }
 
   /** Creates the features of features.ts. Call it once. */
-  createFeatures(context: ReturnType<Composition["contextOf"]>): Features {
+  createFeatures(context: ReturnType<Composition["createContext"]>): Features {
     const { config, paths, core, drive, store, cache, platform } = this.#parts;
     const barrier = barrierFeature(context, { core, drive, store, cache });
-    const features = featuresOf(context, { config, paths, drive, questions: barrier }, platform);
+    const features = createFeatures(context, { config, paths, drive, questions: barrier }, platform);
     this.#created = { features: features.list, barrier };
     return features;
   }

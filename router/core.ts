@@ -14,11 +14,17 @@ import { minOf } from "../base/lists.ts";
 import type { Machine } from "../base/machine.ts";
 import { Pacing } from "../base/pacing.ts";
 import { type Millis, never } from "../base/time.ts";
-import { needsAdmin, type SharedValuesView } from "../gossip/shared-values.ts";
+import { isAdminOnlyName, type SharedValuesView } from "../gossip/shared-values.ts";
 import type { AddressUsers } from "../ipam-crdt/address-users.ts";
 import type { IpamReply } from "../ipam-crdt/ipam-types.ts";
 import type { TopologyView } from "../mesh/mesh-types.ts";
-import { type InnerMessage, type MachineName, type Machines, machinesOf, type OutputOf } from "./core/core-machines.ts";
+import {
+  createMachines,
+  type InnerMessage,
+  type MachineName,
+  type Machines,
+  type OutputOf,
+} from "./core/core-machines.ts";
 import {
   afterMembersChanged,
   isAboutMembers,
@@ -29,7 +35,13 @@ import {
   replyIfOwner,
 } from "./core/core-members.ts";
 import { overlayOf, presentIn } from "./core/core-overlay.ts";
-import { affectsPublishedPorts, affectsRights, ownershipOf, type Rights, rightsOf } from "./core/core-ownership.ts";
+import {
+  affectsPublishedPorts,
+  affectsRights,
+  type Rights,
+  rightsOf,
+  routedOwnershipOf,
+} from "./core/core-ownership.ts";
 import type { RouterDeps, RouterInput, RouterOptions, RouterOutput, RouterRequest } from "./core/core-types.ts";
 import { messagesOfInput, messagesOfOutput } from "./core/core-wiring.ts";
 import type { RouterStatus } from "./status/router-status.ts";
@@ -52,7 +64,7 @@ const ownershipPacing = { leastMs: 20, mostMs: 250 };
 
 /** Creates a router in the state that was last synced to `deps.durable`. Its first input should be `wake`. */
 export function createRouterCore(deps: RouterDeps, options: RouterOptions): RouterCore {
-  return new RouterCore(machinesOf(deps, options));
+  return new RouterCore(createMachines(deps, options));
 }
 
 export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStatus> {
@@ -176,7 +188,7 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
       else this.#inner.push({ to: "mesh", input: body }, contactsChanged);
       this.#reply(request, done);
     } else if (body.kind === "share") {
-      if (needsAdmin(body.name)) this.#inner.push({ to: "members", input: { kind: "admin-needed" } });
+      if (isAdminOnlyName(body.name)) this.#inner.push({ to: "members", input: { kind: "admin-needed" } });
       this.#inner.push({ to: "values", input: body, request });
     } else if (isAboutMembers(body)) this.#inner.push({ to: "members", input: { kind: "request", request, body } });
     else this.#inner.push({ to: "ipam", input: { kind: "request", request, body } });
@@ -242,7 +254,7 @@ export class RouterCore implements Machine<RouterInput, RouterOutput, RouterStat
       this.#rights = rightsOf(this.#machines, users);
       this.#inner.push({ to: "ipam", input: { kind: "networks", separate: this.#rights.separate } });
     }
-    this.#inner.push({ to: "datapath", input: ownershipOf(this.#machines, users, this.#rights) });
+    this.#inner.push({ to: "datapath", input: routedOwnershipOf(this.#machines, users, this.#rights) });
   }
 
   /** Updates the present peers and the datapath's tables. At most once a step, after the queue is drained. */

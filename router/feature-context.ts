@@ -12,7 +12,7 @@ import type { RouterInput } from "./core/core-types.ts";
 import type { RouterCore } from "./core.ts";
 import type { Drive } from "./drive.ts";
 import type { MeshChanges } from "./mesh-changes.ts";
-import { peerKeyOf } from "./status/peer-lookup.ts";
+import { resolvePeerKey } from "./status/peer-lookup.ts";
 
 /**
  * How long `awaitRing` waits for the address ring. A new mesh with a password has none until all its hosts have met.
@@ -67,7 +67,7 @@ export function meshContextOf(
         ? { id: idOf(key), name: members.nameOf(key), isAway: !isPresent(peer) }
         : undefined;
     },
-    peerKeyOf: (text) => peerKeyOf(core.status(), text),
+    peerKeyOf: (text) => resolvePeerKey(core.status(), text),
     underlayPeers() {
       const { topology, datapath, mesh } = core.status();
       const guessed = topology && tunnelledPeers(topology);

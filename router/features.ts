@@ -100,7 +100,7 @@ import { containerReport } from "./status/container-report.ts";
 import { Overview } from "./status/overview.ts";
 import { readiness } from "./status/readiness.ts";
 
-export type Features = ReturnType<typeof featuresOf>;
+export type Features = ReturnType<typeof createFeatures>;
 
 interface RouterParts {
   readonly config: RouterConfig;
@@ -112,7 +112,7 @@ interface RouterParts {
 const refusedFreshMs = 1_000;
 
 /** Creates all features. Returns them as an ordered list, and by name those that others use. */
-export function featuresOf(
+export function createFeatures(
   context: Omit<FeatureContext, "endpoints"> & { readonly endpoints: EndpointTable },
   { config, paths, drive, questions }: RouterParts,
   platform: Platform,

@@ -39,12 +39,12 @@ import { hostsHandlers } from "./map/hosts-handlers.ts";
 import { meshMap } from "./map/mesh-map.ts";
 import type { SelfFacts } from "./map/self-description.ts";
 import { assertOutsideOverlay } from "./network/own-traffic.ts";
-import type { packetPathOf } from "./network/packet-path.ts";
+import type { createPacketPath } from "./network/packet-path.ts";
 import type { RouterLog } from "./process/log.ts";
-import type { Ends } from "./process/shutdown.ts";
+import type { ShutdownActions } from "./process/shutdown.ts";
 import { explainView } from "./status/explain-view.ts";
 import { lostRingText } from "./status/ipam-text.ts";
-import { isConnected, peerKeyOf } from "./status/peer-lookup.ts";
+import { isConnected, resolvePeerKey } from "./status/peer-lookup.ts";
 import { bridgeProblem } from "./status/readiness.ts";
 import type { RouterStatus } from "./status/router-status.ts";
 import { statusView, type WarningFacts, warningsView } from "./status/status-view.ts";
@@ -64,13 +64,13 @@ interface HandlersParts {
   readonly list: FeatureList;
   readonly controllers: Controllers;
   readonly features: Features;
-  readonly ends: Ends;
+  readonly ends: ShutdownActions;
   readonly addresses: HostAddresses;
   readonly uplinks: Uplinks;
   /** The external endpoint of the port mapping. */
   mapped(): Promise<Endpoint | undefined>;
   survey(): SurveyStatus;
-  readonly path: ReturnType<typeof packetPathOf>;
+  readonly path: ReturnType<typeof createPacketPath>;
   /** Returns the longest stall of the event loop in the last ten minutes. */
   longestStallMs(): number;
 }
@@ -198,7 +198,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       status: context.members,
       request: drive.request.bind(drive),
       isReachable: (peer) => isConnected(drive.status(), peer),
-      peerKeyOf: (text, isEjected) => peerKeyOf(drive.status(), text, isEjected),
+      peerKeyOf: (text, isEjected) => resolvePeerKey(drive.status(), text, isEjected),
       network: (name) => networks.get(name),
       limitOf: (peer) => reportedLimit(context, peer),
       levelOf: (peer) => announcedLevel(context.values, peer),

@@ -16,7 +16,7 @@ import { parseTarget } from "../base/dial-target.ts";
 import { Variable } from "../base/input.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import { SqliteStore } from "../base/store.ts";
-import { identityOf } from "../crypto/identity.ts";
+import { deriveIdentity } from "../crypto/identity.ts";
 import { realCrypto, systemRandom } from "../crypto/primitives.ts";
 import { kernelSettingsOf } from "../datapath/kernel/settings.ts";
 import { EndpointTable, rowFilesIn } from "../features/containers/endpoint-table.ts";
@@ -53,12 +53,12 @@ import { realTokenFilePlatform, tokenFileFeature } from "./joining/token-file.ts
 import { scrapedHosts } from "./map/scraped-hosts.ts";
 import { bridgePresenceFeature } from "./network/bridge-presence.ts";
 import { containerPortsFeature } from "./network/container-ports.ts";
-import type { Surroundings } from "./network/datapath-process.ts";
+import type { ProcessEnvironment } from "./network/datapath-process.ts";
 import { gateFeature } from "./network/gate.ts";
 import { Nat64 } from "./network/nat64.ts";
 import { bringUpNetwork } from "./network/network.ts";
 import { dialRefusal, proxyAddressesFeature } from "./network/own-traffic.ts";
-import { packetPathOf } from "./network/packet-path.ts";
+import { createPacketPath } from "./network/packet-path.ts";
 import { PortGuard } from "./network/port-guard.ts";
 import { PrivateAddresses } from "./network/private-addresses.ts";
 import { overlayMtuFor, underlayOf } from "./network/underlay.ts";
@@ -66,7 +66,7 @@ import { realPlatform } from "./platform.ts";
 import { openCpuWait } from "./process/cpu-wait.ts";
 import { keepHeapSmall } from "./process/heap.ts";
 import { leaveAtPowerOff } from "./process/power-off.ts";
-import { type Ends, endsOf } from "./process/shutdown.ts";
+import { endsOf, type ShutdownActions } from "./process/shutdown.ts";
 import { watchStalls } from "./process/stalls.ts";
 import { Servers } from "./servers.ts";
 import { FullDisk } from "./state/full-disk.ts";
@@ -77,7 +77,7 @@ import { openStateDirectory, readHardwareFacts } from "./state/state-dir.ts";
 import { copyValues, exchangeValues, valueFilesIn } from "./state/value-copies.ts";
 import { WriteCache } from "./state/write-cache.ts";
 
-interface LaunchParts extends Surroundings {
+interface LaunchParts extends ProcessEnvironment {
   /** Ends the process, after everything is closed. */
   exit(): void;
   /** Logs a broken invariant and ends the process. */
@@ -89,7 +89,7 @@ interface LaunchParts extends Surroundings {
  * @throws STATE_OTHER_ROLE, KUBE_CONFIG_INVALID, MESH_LISTEN_FAILED, DATAPATH_NOT_STARTED, ROUTER_ALREADY_RUNNING, and
  * the codes of `state-dir.ts` and of the module `host`
  */
-export async function launchRouter(parts: LaunchParts): Promise<Ends> {
+export async function launchRouter(parts: LaunchParts): Promise<ShutdownActions> {
   const { config, paths, log } = parts;
   for (const option of await assertRequirements()) log.logger.info(lackText(option));
   // Check the role before `assertUnanswered`, whose advice to stop the other router would not help here.
@@ -110,7 +110,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
   });
   const isStoreNew = !existsSync(state.store);
   const store = SqliteStore.open(state.store);
-  const identity = identityOf(realCrypto, state.identitySeed);
+  const identity = deriveIdentity(realCrypto, state.identitySeed);
   const { key, id } = identity;
   storePreparedMesh(config, store, key);
   const copies = valueFilesIn(`${paths.values}/${key}`);
@@ -196,8 +196,15 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     translation: nat64,
   };
   const privateAddresses = new PrivateAddresses();
-  const transport = transportOf(driver, config, { ...tls, egress }, addressesKnown.promise, privateAddresses, report);
-  const path = packetPathOf({
+  const transport = createTransport(
+    driver,
+    config,
+    { ...tls, egress },
+    addressesKnown.promise,
+    privateAddresses,
+    report,
+  );
+  const path = createPacketPath({
     ...parts,
     kernel,
     controllers,
@@ -216,7 +223,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
     nat64,
   });
   const proxy = config.proxy && proxyAddressesFeature(config.proxy.server.host);
-  const context = composition.contextOf({
+  const context = composition.createContext({
     proxyAddresses: () => proxy?.addresses() ?? [],
     identity,
     mac: id,
@@ -416,7 +423,7 @@ export async function launchRouter(parts: LaunchParts): Promise<Ends> {
  */
 const tellTimeEveryMs = 5_000;
 
-function transportOf(
+function createTransport(
   driver: Drive<unknown>,
   { port, tlsPort, proxy }: RouterConfig,
   dialing: HostTlsOptions & { readonly egress: Egress },

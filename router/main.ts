@@ -18,10 +18,10 @@ import { proxyVariables } from "../base/proxy.ts";
 import { sourceStack } from "../host/system/source-stack.ts";
 import { type RouterConfig, readConfig } from "./config/config.ts";
 import { launchRouter } from "./launch.ts";
-import { exitStatus, exitStatusOf, permanentStatuses } from "./process/exit-status.ts";
+import { exitStatus, permanentStatuses, routerExitStatus } from "./process/exit-status.ts";
 import { openLog, type RouterLog } from "./process/log.ts";
 import { isBesideHost } from "./state/role.ts";
-import { announce, announceFailure, announceReady, withdraw } from "./state/run-directory.ts";
+import { announce, announceFailure, announceReady, removePidFile } from "./state/run-directory.ts";
 
 const paths = runPaths(process.env);
 /**
@@ -62,7 +62,7 @@ async function main(): Promise<void> {
   try {
     const exit = () => {
       log.logger.info("ended");
-      withdraw(paths);
+      removePidFile(paths);
       process.exit(exitStatus.done);
     };
     const ends = await launchRouter({ config, paths, log, environment: process.env, exit, crash });
@@ -96,7 +96,7 @@ if (import.meta.main)
     const known = error instanceof WeaveError ? error : new WeaveError("ROUTER_FAULT", sourceStack(error));
     if (!isInPod) announceFailure(paths, known);
     process.stderr.write(`${escapeLines(`weave: ${known.message} (${known.code})`)}\n`);
-    const status = error instanceof WeaveError ? exitStatusOf(known.code) : exitStatus.crash;
+    const status = error instanceof WeaveError ? routerExitStatus(known.code) : exitStatus.crash;
     // Remove the file with the settings for this launch here, because `weave launch` may have been interrupted and
     // cannot remove it. After a temporary failure the file stays, because the next attempt needs it.
     if (permanentStatuses.includes(status) && !isInPod) rmSync(paths.orders, { force: true });

@@ -8,7 +8,7 @@ import type { WeaveClient } from "../api/client.ts";
 import { defaultMapPort } from "../api/defaults.ts";
 import { apiError } from "../api/error.ts";
 import type { RunPaths } from "../api/paths.ts";
-import { type Handlers, type Route, routes } from "../api/routes.ts";
+import { type ApiRoute, type Handlers, routes } from "../api/routes.ts";
 import { createApiServer, listenOn } from "../api/server/http.ts";
 import { readRequest } from "../api/server/request.ts";
 import { assert } from "../base/assert.ts";
@@ -19,7 +19,7 @@ import { sourceStack } from "../host/system/source-stack.ts";
 import type { RouterConfig } from "./config/config.ts";
 import { MapServer } from "./map/map-server.ts";
 import { type MetricsServer, serveMetrics } from "./metrics/metrics-server.ts";
-import type { Reading } from "./metrics/reading.ts";
+import type { MetricsReading } from "./metrics/reading.ts";
 import type { PortGuard } from "./network/port-guard.ts";
 import type { RouterLog } from "./process/log.ts";
 
@@ -66,7 +66,7 @@ export class Servers {
    */
   async open(
     given: Partial<Handlers>,
-    further: (status: Reading["status"]) => Promise<Pick<Reading, "features" | "hosts">>,
+    further: (status: MetricsReading["status"]) => Promise<Pick<MetricsReading, "features" | "hosts">>,
   ): Promise<void> {
     const { config, paths, log, guard } = this.#parts;
     // `#map` is set before this handler can be called, because the API opens after the map's server is created.
@@ -106,7 +106,7 @@ export class Servers {
   readonly call: WeaveClient["call"] = async (name, ...[fields]) => {
     const handler = (await this.#opened.promise)[name] as (request: unknown, signal: AbortSignal) => never;
     if (!this.#api?.listening) throw apiError("API_ROUTER_ENDING", "the router is ending");
-    const { request }: Route = routes[name];
+    const { request }: ApiRoute = routes[name];
     return handler(request && readRequest(request, fields ?? {}), AbortSignal.timeout(callMs));
   };
 

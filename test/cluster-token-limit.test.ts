@@ -1,6 +1,6 @@
 /** The limit of a cluster's invitation, made small. Its mock needs a process of its own, which the tests of pure modules do not get. */
 import { expect, test, vi } from "vitest";
-import { identityOf } from "../crypto/identity.ts";
+import { deriveIdentity } from "../crypto/identity.ts";
 import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { Members } from "../mesh/members/members.ts";
 import type { MembersRequest } from "../mesh/members/members-types.ts";
@@ -8,7 +8,7 @@ import { noTerms } from "../mesh/members/terms.ts";
 
 vi.mock("../mesh/members/statement.ts", async (original) => ({ ...(await original<object>()), clusterKeysMax: 3 }));
 
-const identity = (number: number) => identityOf(crypto, new Uint8Array(32).fill(number));
+const identity = (number: number) => deriveIdentity(crypto, new Uint8Array(32).fill(number));
 
 test("a token that admits and ejects without end is stopped, and can still eject", () => {
   const durable = { get: () => undefined, keys: () => [] };

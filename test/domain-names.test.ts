@@ -5,7 +5,7 @@ import type { ClusterPolicyObject } from "../api/policy-types.ts";
 import { matchesDomain } from "../base/domain-pattern.ts";
 import type { Ip } from "../base/ip.ts";
 import { Compiler } from "../features/policy/compiler/compile.ts";
-import { Enforcement } from "../features/policy/enforcement.ts";
+import { PolicyEnforcement } from "../features/policy/enforcement.ts";
 import { policyTables } from "../features/policy/listing.ts";
 import type { NamedAddress } from "../features/policy/objects/cluster.ts";
 import { type NumberedIp, readIp } from "../features/policy/objects/ip.ts";
@@ -102,7 +102,7 @@ test("for random rules and responses", async () => {
   const [objects, compiler, enforcement] = [
     objectsOf(),
     new Compiler(),
-    new Enforcement(policyTables.mesh, bench.host.path),
+    new PolicyEnforcement(policyTables.mesh, bench.host.path),
   ];
   const responses = fc.array(fc.record({ a: got, b: got }), { minLength: 2, maxLength: 2 });
   const property = fc.asyncProperty(someRules, someRules, responses, async (admin, baseline, steps) => {

@@ -10,12 +10,12 @@ import { rowOf } from "../features/containers/testing/memory-mesh.ts";
 import { isolationState } from "../features/networks/network-isolation.ts";
 import { publishedConnections } from "../features/publish/forwarding-rules.ts";
 import { parsePorts } from "../features/publish/ports.ts";
-import { isClosed, namePrefix, phases } from "../host/containers/attachment.ts";
+import { attachmentPhases, isClosed, namePrefix } from "../host/containers/attachment.ts";
 import { acceptedMark, linkLocalAddress } from "../host/devices/bridge.ts";
 import { bridgeOf, clientDevice, egressBridge } from "../host/devices/network-devices.ts";
 import { frameMaker } from "../host/testing/frame-maker.ts";
 import { type ScratchNamespace, scratchNamespace } from "../host/testing/scratch-namespace.ts";
-import { judgedAddresses } from "../router/network/gate.ts";
+import { filteredAddresses } from "../router/network/gate.ts";
 
 const hostMac = "02:00:00:00:00:01";
 const everyone = "ff:ff:ff:ff:ff:ff";
@@ -219,7 +219,7 @@ testVariants(
   "after a time without rules, the router leaves the host's own connections alone",
   ({ address, allowed }: { address: string; allowed: readonly string[] }) => {
     const egressInterface = { addresses: ["172.17.0.2"] } as unknown as EndpointRow["egressInterface"];
-    return judgedAddresses(
+    return filteredAddresses(
       [rowOf("web", "10.99.0.1", { allowed, egressInterface } as EndpointRow)],
       ["10.32.0.0/13"],
     )(address);
@@ -238,7 +238,7 @@ testVariants(
 
 test("a port of Docker or podman is closed in each phase but one, and no other port needs the rule", () => {
   const closedPhasesOf = (kind: string | undefined) =>
-    phases.filter((phase) => isClosed({ phase, runtime: kind && { kind } } as EndpointRow));
+    attachmentPhases.filter((phase) => isClosed({ phase, runtime: kind && { kind } } as EndpointRow));
   const allButOpen = ["allocated", "plugged", "enforced", "leaving"];
   expect(["docker", "podman", "cni", undefined].map(closedPhasesOf)).toEqual([allButOpen, allButOpen, [], []]);
 });

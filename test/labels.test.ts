@@ -6,12 +6,12 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import type { Invocation } from "../cni/invocation.ts";
-import { networkOf } from "../cni/network.ts";
+import { readCniNetwork } from "../cni/network.ts";
 import { assertEnforceable } from "../features/containers/allowlist.ts";
 import { changesOf } from "../features/containers/attach-request.ts";
 import { settingsOf } from "../features/containers/settings.ts";
 import { ineffectivePodLabelError, type LabelPlace, weaveLabels } from "../features/containers/weave-labels.ts";
-import { networkOf as podmanNetworkOf, runtimeNetworkOf } from "../features/podman/call.ts";
+import { parsePodmanNetwork, runtimeNetworkOf } from "../features/podman/call.ts";
 import { readObjects } from "../features/policy/objects/read-objects.ts";
 import { ownLabelsOf } from "../host/runtimes/container-labels.ts";
 import { keepPod } from "../kube/policy-objects.ts";
@@ -42,13 +42,13 @@ const readers: Readonly<Record<LabelPlace, (labels: Labels) => object>> = {
   attach: (labels) => ({ ...changesOf({ container: "web", labels }), labels: undefined }),
   cni: (labels) => {
     const config = { args: { cni: { labels: Object.entries(labels).map(([key, value]) => ({ key, value })) } } };
-    return { ...networkOf({ config, arguments: new Map() } as unknown as Invocation), labels: undefined };
+    return { ...readCniNetwork({ config, arguments: new Map() } as unknown as Invocation), labels: undefined };
   },
   // Kubernetes allows neither commas nor slashes in the value of a label.
   podLabel: (labels) => admitPod({ labels: Object.fromEntries(Object.keys(labels).map((key) => [key, "a"])) }),
   podAnnotation: (annotations) => admitPod({ annotations }),
   network: (labels) => ({
-    ...podmanNetworkOf({ name: "jobs", labels }),
+    ...parsePodmanNetwork({ name: "jobs", labels }),
     ...runtimeNetworkOf({ name: "jobs", labels }),
   }),
 };

@@ -9,7 +9,7 @@ import { bytesEqual, toHex } from "../base/bytes.ts";
 import { shortIdOf } from "../base/host-id.ts";
 import type { Random } from "../base/random.ts";
 import { type Crypto, kemCiphertextBytes } from "../crypto/crypto.ts";
-import { type Identity, identityOf } from "../crypto/identity.ts";
+import { deriveIdentity, type Identity } from "../crypto/identity.ts";
 import { pairKeyOf, pairShareOf } from "../crypto/pair-keys.ts";
 import { realCrypto, stretchPassword } from "../crypto/primitives.ts";
 import { answerSession, initiateSession } from "../crypto/session-keys.ts";
@@ -18,15 +18,15 @@ import { encodeSettings } from "../datapath/session-settings.ts";
 import { encode as encodeSession } from "../datapath/wire.ts";
 import { digestHash } from "../gossip/channel.ts";
 import { RecordDigest } from "../gossip/record-digest.ts";
-import { contentOf, valuesDomain } from "../gossip/shared-values.ts";
+import { encodeValueRecord, valuesDomain } from "../gossip/shared-values.ts";
 import { signRecord } from "../gossip/signed-record.ts";
 import { newGenesis } from "../ipam-crdt/genesis.ts";
 import { encodeContent } from "../ipam-crdt/record.ts";
 import { OwnLaunch } from "../mesh/connections/launch-proof.ts";
-import { type Role, secretProofOf } from "../mesh/connections/secret-proof.ts";
+import { type HandshakeRole, secretProofOf } from "../mesh/connections/secret-proof.ts";
 import { handshakeSecretOf } from "../mesh/members/member-records.ts";
 import { passwordKeyOf } from "../mesh/members/password.ts";
-import { signRecord as signPeerRecord } from "../mesh/peer-record.ts";
+import { signPeerRecord } from "../mesh/peer-record.ts";
 import { certificateOf } from "../mesh/tls-guard/certificate.ts";
 import { helloProofOf } from "../mesh/tls-guard/hello-proof.ts";
 import { encodeControl } from "../mesh/wire.ts";
@@ -47,7 +47,7 @@ const crypto: Crypto = {
 /** By example and by part: hex, unless it is text. */
 export type Vectors = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
-const [one, two] = [identityOf(crypto, bytes(32, 1)), identityOf(crypto, bytes(32, 2))];
+const [one, two] = [deriveIdentity(crypto, bytes(32, 1)), deriveIdentity(crypto, bytes(32, 2))];
 const password = stretchPassword("correct horse");
 const range = { address: 0x0a200000, prefixLength: 12 };
 const genesis = newGenesis(crypto, range, one.key);
@@ -86,7 +86,7 @@ function tls() {
 /** The exporter of TLS is all 05. The second identity is in its third incarnation, and its boot nonce is all 02. */
 function handshake() {
   const exporter = bytes(32, 5);
-  const proofOf = (role: Role) => {
+  const proofOf = (role: HandshakeRole) => {
     const secrets = [secretProofOf(crypto, password, exporter, role)];
     return toHex(encodeControl({ kind: "proof", versionMin: 1, versionMax: 1, secrets, helloFollows: false }));
   };
@@ -153,7 +153,7 @@ function ringToken(): Uint8Array {
 }
 
 function sharedValue() {
-  const content = contentOf({ name: `${one.key}/endpoints/0`, value: utf8("[]") });
+  const content = encodeValueRecord({ name: `${one.key}/endpoints/0`, value: utf8("[]") });
   const record = signRecord(crypto, one, valuesDomain, { epoch: 0, version: 1, content });
   return { signed: toHex(record.bytes), id: record.id };
 }

@@ -1,18 +1,24 @@
 /** An admin asks a host for its flows through a hostile member; with real gossip and real cryptography. */
 import nacl from "tweetnacl";
 import { expect, test } from "vitest";
-import { type Identity, identityOf } from "../crypto/identity.ts";
+import { deriveIdentity, type Identity } from "../crypto/identity.ts";
 import { realCrypto as crypto, systemRandom as random } from "../crypto/primitives.ts";
 import { Gossip } from "../gossip/gossip.ts";
 import { gossipDefaults } from "../gossip/gossip-types.ts";
-import type { Description } from "../gossip/survey/description.ts";
+import type { HostDescription } from "../gossip/survey/description.ts";
 import { Survey } from "../gossip/survey/survey.ts";
 import type { SurveyInput } from "../gossip/survey/survey-types.ts";
-import { type Answer, decodeDescription, decodeMessage, encodeMessage, type Question } from "../gossip/survey/wire.ts";
+import {
+  decodeDescription,
+  decodeSurveyMessage,
+  encodeSurveyMessage,
+  type SurveyAnswer,
+  type SurveyQuery,
+} from "../gossip/survey/wire.ts";
 import { signUnicast } from "../gossip/unicast.ts";
 import { decodeFrame, encodeUnicast, encodeUnicastFrame } from "../gossip/wire.ts";
 
-const [admin, relay, host] = [1, 2, 3].map(() => identityOf(crypto, random.bytes(32))) as [
+const [admin, relay, host] = [1, 2, 3].map(() => deriveIdentity(crypto, random.bytes(32))) as [
   Identity,
   Identity,
   Identity,
@@ -23,7 +29,7 @@ const ends = {
   protocol: "tcp",
   port: 5432,
 };
-const description: Description = {
+const description: HostDescription = {
   version: "1",
   cutOff: [],
   paths: [],
@@ -65,7 +71,7 @@ function routerOf(identity: Identity, other: Identity) {
 function read(bytes: Uint8Array) {
   const frame = decodeFrame(bytes);
   if (!frame.ok || frame.value.kind !== "unicast") throw new Error("not a unicast");
-  return { ...frame.value, message: decodeMessage(frame.value.unicast.payload) };
+  return { ...frame.value, message: decodeSurveyMessage(frame.value.unicast.payload) };
 }
 
 test("the admin gets the flows, and the relay cannot read them", () => {
@@ -81,12 +87,12 @@ test("the relay gets no flows by putting its own key into the question", () => {
   const [question] = routerOf(admin, host).feed({ kind: "look", once: true });
   const { unicast, signed, message } = read(question!);
   const { publicKey: key, secretKey } = nacl.box.keyPair();
-  const swapped = { ...unicast, payload: encodeMessage({ ...(message as Question), key }) };
+  const swapped = { ...unicast, payload: encodeSurveyMessage({ ...(message as SurveyQuery), key }) };
   const answersTo = (forged: typeof signed) =>
     routerOf(host, admin)
       .receive(encodeUnicastFrame(forged, 5))
-      .map((bytes) => read(bytes).message as Answer);
-  const open = (answer: Answer) =>
+      .map((bytes) => read(bytes).message as SurveyAnswer);
+  const open = (answer: SurveyAnswer) =>
     decodeDescription(nacl.box.open(answer.description, answer.nonce, answer.key, secretKey)!);
 
   expect(answersTo({ ...signed, original: encodeUnicast(swapped) })).toEqual([]);

@@ -13,7 +13,7 @@ import { WeaveError } from "../../base/error.ts";
 import { escapeControls } from "../../base/printable.ts";
 import { isServed } from "../../base/unix-socket.ts";
 import { apiError, httpStatusOf, problemOf } from "../error.ts";
-import { type Handlers, type HttpReply, type Route, type RouteName, routes, type Subscribe } from "../routes.ts";
+import { type ApiRoute, type Handlers, type HttpReply, type RouteName, routes, type Subscribe } from "../routes.ts";
 import { matchPath, readFields } from "./request.ts";
 import { checkTimeLimitsWhileConnected } from "./time-limits.ts";
 
@@ -115,7 +115,7 @@ async function answer(handlers: Partial<Handlers>, request: IncomingMessage, res
   response.once("close", () => {
     if (!response.writableEnded) hungUp.abort();
   });
-  const route: Route = routes[found.name];
+  const route: ApiRoute = routes[found.name];
   const handler = handlers[found.name] as (request: unknown, signal: AbortSignal) => unknown;
   const result = await handler(await readFields(route, request, found.parameters), hungUp.signal);
   if (route.isStream) sendEvents(response, result as Subscribe<{ readonly name: string }>);

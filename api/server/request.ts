@@ -1,10 +1,10 @@
 /** Reads a request as its route describes it: parameters of the path, and the query or the JSON body. */
 import type { IncomingMessage } from "node:http";
 import type * as v from "valibot";
-import { match } from "../../base/json/read.ts";
+import { matchSchema } from "../../base/json/read.ts";
 import { type Fields, isFields } from "../../base/json/values.ts";
 import { apiError, invalidField } from "../error.ts";
-import type { Route } from "../routes.ts";
+import type { ApiRoute } from "../routes.ts";
 
 const bodyBytesMax = 64 * 1024;
 const segmentLengthMax = 4_096;
@@ -37,7 +37,7 @@ function decode(text: string): string | undefined {
 }
 
 /** Reads the request's fields, and validates them against the schema `route.request`. @throws API_REQUEST_INVALID */
-export async function readFields(route: Route, request: IncomingMessage, parameters: Fields): Promise<unknown> {
+export async function readFields(route: ApiRoute, request: IncomingMessage, parameters: Fields): Promise<unknown> {
   const body = parseBody(await readBody(request, route.bodyBytesMax ?? bodyBytesMax));
   if (route.request === undefined) return undefined;
   const hasQuery = request.method === "GET" || request.method === "DELETE";
@@ -102,7 +102,7 @@ function parseBody(text: string): Fields {
 
 /** Validates a request's fields, and drops unknown ones. @throws API_REQUEST_INVALID with the first invalid field */
 export function readRequest(schema: v.GenericSchema, fields: unknown): unknown {
-  const result = match(schema, fields);
+  const result = matchSchema(schema, fields);
   if ("output" in result) return result.output;
   const field = result.path.map(({ key }) => key).join(".") || "the body";
   throw invalidField(field, `${field} ${result.problem}`);

@@ -15,7 +15,7 @@ export interface Mismatch {
 }
 
 /** Returns the schema's output for the value, or the first error. */
-export function match<S extends v.GenericSchema>(
+export function matchSchema<S extends v.GenericSchema>(
   schema: S,
   value: unknown,
 ): { readonly output: v.InferOutput<S> } | Mismatch {
@@ -35,21 +35,21 @@ export function read<S extends v.GenericSchema>(schema: S, value: unknown, where
 }
 
 /** A callback that receives the error for an invalid value, where the caller can continue without that value. */
-export type Report = (error: WeaveError) => void;
+export type ReportInvalid = (error: WeaveError) => void;
 
-/** The `Report` for callers that tolerate no invalid value: it throws the error. */
+/** The `ReportInvalid` for callers that tolerate no invalid value: it throws the error. */
 export function raise(error: WeaveError): never {
   throw error;
 }
 
 /** Works like `read`, but passes the error to `report` and then returns undefined. */
 export function readOr<S extends v.GenericSchema>(
-  report: Report,
+  report: ReportInvalid,
   schema: S,
   value: unknown,
   where = "",
 ): v.InferOutput<S> | undefined {
-  const result = match(schema, value);
+  const result = matchSchema(schema, value);
   if ("output" in result) return result.output;
   const steps = result.path.map(({ type, key, origin }) => {
     if (type === "map") return origin === "key" ? "" : `[${shown(key)}]`;

@@ -70,11 +70,16 @@ export const budgets = {
  * The lease of the rules: they stop dropping this long after the router last wrote them, because their list of peers
  * becomes outdated while no router runs.
  */
-export const leaseMs = 90_000;
+export const floodFilterLeaseMs = 90_000;
 const floodedMs = 10_000;
 
 const sessions: NamedSet = { name: "sessions", key: "session_index" };
-const leasedPorts: NamedSet = { name: "leased_ports", key: "inet_service", flags: ["timeout"], timeoutMs: leaseMs };
+const leasedPorts: NamedSet = {
+  name: "leased_ports",
+  key: "inet_service",
+  flags: ["timeout"],
+  timeoutMs: floodFilterLeaseMs,
+};
 
 function setsOf(family: IpFamily) {
   const named = (name: string) => ({ name: family === "IPv4" ? name : `${name}6`, key: addressType[family] }) as const;

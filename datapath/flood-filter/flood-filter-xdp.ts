@@ -10,7 +10,7 @@ import { WeaveError } from "../../base/error.ts";
 import { familyOf } from "../../base/ip.ts";
 import { attachXdp, deleteElement, loadBpf, readElement, setElement } from "../../host/filter/bpf.ts";
 import type { Limit } from "../../host/nftables/rules.ts";
-import { bytesOf } from "../../host/nftables/types.ts";
+import { encodeRegisterValue } from "../../host/nftables/types.ts";
 import type { UnderlayDevice } from "../../host/underlay/underlay-devices.ts";
 import { budgets, type FloodPorts, type Known } from "./flood-filter-rules.ts";
 
@@ -26,7 +26,7 @@ const refusals: Readonly<Record<string, string>> = {
 
 export class XdpFilter {
   readonly #loaded = loadBpf<"weave_flood" | "settings" | "sessions" | "peers" | "own" | "dropped">("flood-filter");
-  readonly #sessions = mirror(this.#loaded.sessions, (index: number) => bytesOf("session_index", index));
+  readonly #sessions = mirror(this.#loaded.sessions, (index: number) => encodeRegisterValue("session_index", index));
   readonly #peers = mirror(this.#loaded.peers, addressKey);
   readonly #own = mirror(this.#loaded.own, addressKey);
   /** The BPF links that attach the program to interfaces, by interface index. */
@@ -97,8 +97,8 @@ function mirror<Key>(map: number, encode: (key: Key) => Uint8Array): (keys: Read
 }
 
 function addressKey(address: string): Uint8Array {
-  if (familyOf(address) === "IPv6") return bytesOf("ipv6_addr", address);
-  return Buffer.concat([Buffer.alloc(10), Buffer.from([0xff, 0xff]), bytesOf("ipv4_addr", address)]);
+  if (familyOf(address) === "IPv6") return encodeRegisterValue("ipv6_addr", address);
+  return Buffer.concat([Buffer.alloc(10), Buffer.from([0xff, 0xff]), encodeRegisterValue("ipv4_addr", address)]);
 }
 
 /** Converts a rate limit to the program's `struct budget`: the nanoseconds per packet, and those of a whole burst. */

@@ -25,10 +25,10 @@ import {
   type FloodPorts,
   floodCounters,
   floodedSets,
+  floodFilterLeaseMs,
   floodRules,
   floodTable,
   type Known,
-  leaseMs,
 } from "./flood-filter-rules.ts";
 import { XdpFilter } from "./flood-filter-xdp.ts";
 
@@ -39,13 +39,13 @@ const keepDroppingMs = 10 * 60_000;
 const owner = "flood filter";
 const formerNeighboursMax = 1_024;
 
-/** Removes the filter's rules. It never throws: rules that remain stop dropping by themselves after `leaseMs`. */
+/** Removes the filter's rules. It never throws: rules that remain stop dropping by themselves after `floodFilterLeaseMs`. */
 export async function removeFloodFilter(kernel: Kernel): Promise<void> {
   await kernel.set(owner, { tables: [{ ...floodTable, chains: [] }] }).catch(() => ignoreError("flood-rules-expire"));
 }
 
-/** Increases three times per `leaseMs`. Each new revision of the rules renews their lease. */
-const leaseRevision = () => Math.floor((3 * performance.now()) / leaseMs);
+/** Increases three times per `floodFilterLeaseMs`. Each new revision of the rules renews their lease. */
+const leaseRevision = () => Math.floor((3 * performance.now()) / floodFilterLeaseMs);
 
 interface FloodFilterDeps {
   readonly kernel: Kernel;
@@ -179,7 +179,7 @@ export class FloodFilter {
 
   /**
    * Stops updates and the XDP program. If another router takes over, the nftables rules keep protecting the datapath
-   * process for up to `leaseMs`. Otherwise they are removed, which closing the reconciler waits for.
+   * process for up to `floodFilterLeaseMs`. Otherwise they are removed, which closing the reconciler waits for.
    */
   close(isFinal: boolean): void {
     this.#isClosed = true;

@@ -16,9 +16,9 @@ import { overlayTap } from "../../host/devices/tap.ts";
 import type { Kernel } from "../../host/kernel/state.ts";
 import type { MacEntry } from "../../host/netlink/neighbour.ts";
 import { listRoutes, type Route } from "../../host/netlink/route.ts";
-import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
+import type { RoutedOwnership } from "../../ipam-crdt/ipam-types.ts";
 import type { Carrier } from "../fast-path-types.ts";
-import { type NextHop, planOf, type Way } from "./route-plan.ts";
+import { type DirectNextHop, planHostRoutes, type RouteTarget } from "./route-plan.ts";
 import { refuseFormerBlocks, refuseFormerTunnels, routeTable, setRoutedConsent } from "./routed.ts";
 import { tunnelProtocols } from "./routed-tunnels.ts";
 import type { KernelPathParts } from "./settings.ts";
@@ -35,14 +35,14 @@ export interface PeerWay {
   readonly id: string;
   readonly host: HostId;
   readonly carrier: Carrier;
-  readonly hop: NextHop;
+  readonly hop: DirectNextHop;
   /** The peer's address in the mesh's range to which probes go. Undefined if the peer offers none that it owns. */
   readonly target: Ipv4 | undefined;
 }
 
 /** The inputs from which the host's routes are computed. */
 export interface Ingredients {
-  readonly ownership: Ownership;
+  readonly ownership: RoutedOwnership;
   readonly ways: readonly PeerWay[];
   /** For each peer, the most preferred path whose probes are answered. */
   readonly best: readonly PeerWay[];
@@ -118,8 +118,10 @@ export class HostRoutes {
     if (ejected.size > 0) await refuseFormerTunnels();
     const all = new Set([...ownership.owned.keys()].filter((key) => !ejected.has(ownership.idOf(key))));
     await refuseFormerBlocks([...ownership.owned].flatMap(([key, ranges]) => (all.has(key) ? [] : ranges)));
-    const plan = planOf(mayBeGone ? ownership : { ...ownership, present: all }, hopsOf(best), probes);
-    const wanted = new Map([...plan].map(([block, way]) => [block, routeOf(block, way, this.#parts.settings.mtu)]));
+    const plan = planHostRoutes(mayBeGone ? ownership : { ...ownership, present: all }, hopsOf(best), probes);
+    const wanted = new Map(
+      [...plan].map(([block, way]) => [block, kernelRouteFor(block, way, this.#parts.settings.mtu)]),
+    );
     // A block that gets a direct route keeps its old route until the guard permits the new one.
     const meanwhile = [...wanted].flatMap(([block, route]) =>
       plan.get(block)?.kind === "direct" ? (this.#declared.get(block) ?? []) : route,
@@ -135,7 +137,7 @@ export class HostRoutes {
   async #allow({ ownership, ways }: Ingredients): Promise<void> {
     const { consentMs } = this.#parts.settings;
     const blocksBehind = (isMeant: (way: PeerWay) => boolean) => {
-      const plan = planOf(ownership, hopsOf(ways.filter(isMeant)), new Map());
+      const plan = planHostRoutes(ownership, hopsOf(ways.filter(isMeant)), new Map());
       return new Set([...plan].flatMap(([block, { kind }]) => (kind === "direct" ? [block] : [])));
     };
     const consent = {
@@ -184,7 +186,7 @@ export function declareRoutes(kernel: Kernel, routes: readonly HostRoute[]): Pro
  * static neighbour entry maps to the MAC of the owner's TAP device. The block's first address serves as that gateway,
  * because no other route uses it.
  */
-export function routeOf(block: string, way: Way, mtu: number): HostRoute {
+export function kernelRouteFor(block: string, way: RouteTarget, mtu: number): HostRoute {
   const route = { table: routeTable, destination: block };
   switch (way.kind) {
     case "bridge":

@@ -8,7 +8,7 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { ignoreError } from "../../base/ignored-errors.ts";
-import type { Probe } from "./route-probes.ts";
+import type { RouteProbe } from "./route-probes.ts";
 import type { KernelSettings } from "./settings.ts";
 
 const magic = Buffer.from("WR\x01", "latin1");
@@ -18,14 +18,14 @@ const headerBytes = 12;
 const packetHeaderBytes = 28;
 
 export interface ProbeSocket {
-  probe(probe: Probe): void;
+  probe(probe: RouteProbe): void;
   close(): void;
 }
 
 interface ProbeSocketEvents {
   /** Whether this host answers probes that come from `address`. */
   answers(address: string): boolean;
-  answered(probe: Probe): void;
+  answered(probe: RouteProbe): void;
 }
 
 /** Opens the socket at `address`, this host's address on the TAP or tunnel device. Rejects if the port is taken. */

@@ -3,14 +3,22 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { cidrContains, type Ipv4, parseCidr, parseIpv4 } from "../../base/address.ts";
 import type { HostId, PeerKey } from "../../base/host-id.ts";
-import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
-import { joined, type Range } from "../../ipam-crdt/range.ts";
-import { blocksPerOwnerMax, type NextHop, owns, type Plan, planOf, unroutedText, type Way } from "./route-plan.ts";
+import type { RoutedOwnership } from "../../ipam-crdt/ipam-types.ts";
+import { mergeRanges, type Range } from "../../ipam-crdt/range.ts";
+import {
+  blocksPerOwnerMax,
+  type DirectNextHop,
+  owns,
+  planHostRoutes,
+  type RoutePlan,
+  type RouteTarget,
+  unroutedText,
+} from "./route-plan.ts";
 
 const range = { address: parseIpv4("10.9.0.0") as Ipv4, prefixLength: 24 };
 const hosts = ["a", "b", "c"] as const;
 const idOf = (key: PeerKey) => `name-${key}` as HostId;
-const hop = (host: string): NextHop => ({ address: `192.0.2.${hosts.indexOf(host as "a") + 1}`, device: "eth0" });
+const hop = (host: string): DirectNextHop => ({ address: `192.0.2.${hosts.indexOf(host as "a") + 1}`, device: "eth0" });
 
 /** The blocks of the ring with their owners; undefined where the owner is disputed. */
 const owners = fc.array(
@@ -26,14 +34,14 @@ function ownedBy(stretches: readonly { readonly size: number; readonly owner: st
     const next = Math.min(end, start + size);
     if (owner !== undefined && next > start) {
       const key = owner as PeerKey;
-      owned.set(key, joined([...(owned.get(key) ?? []), { start, end: next }]));
+      owned.set(key, mergeRanges([...(owned.get(key) ?? []), { start, end: next }]));
     }
     start = next;
   }
   return owned;
 }
 
-const viewOf = (self: string, owned: Ownership["owned"]): Ownership => ({
+const viewOf = (self: string, owned: RoutedOwnership["owned"]): RoutedOwnership => ({
   self: self as PeerKey,
   range,
   owned,
@@ -42,7 +50,7 @@ const viewOf = (self: string, owned: Ownership["owned"]): Ownership => ({
 });
 
 /** The way of each address of the range, by longest prefix match as in the kernel. */
-function waysOf(plan: Plan): readonly (Way | undefined)[] {
+function waysOf(plan: RoutePlan): readonly (RouteTarget | undefined)[] {
   const blocks = [...plan].map(([text, way]) => ({ block: parseCidr(text), way }));
   // A later one is the more special.
   blocks.sort((x, y) => (x.block?.prefixLength ?? 0) - (y.block?.prefixLength ?? 0));
@@ -56,7 +64,7 @@ test("each address has the way to its owner, by the segment where that works and
     fc.property(owners, fc.subarray([...hosts]), (stretches, live) => {
       const owned = ownedBy(stretches);
       const direct = new Map(live.map((host) => [idOf(host as PeerKey), hop(host)]));
-      const expected = addresses.map((address): Way => {
+      const expected = addresses.map((address): RouteTarget => {
         const owner = hosts.find((host) => owns({ owned }, host as PeerKey, address));
         if (owner === undefined || owner === "a") return { kind: "bridge" };
         const isDirect = live.includes(owner as "b");
@@ -64,7 +72,7 @@ test("each address has the way to its owner, by the segment where that works and
           ? { kind: "direct", isProbe: false, ...hop(owner) }
           : { kind: "sleeve", owner: idOf(owner as PeerKey) };
       });
-      expect(waysOf(planOf(viewOf("a", owned), direct, new Map()))).toEqual(expected);
+      expect(waysOf(planHostRoutes(viewOf("a", owned), direct, new Map()))).toEqual(expected);
     }),
   );
 });
@@ -76,18 +84,18 @@ test("who leaves the ring has no route any more, and a host without a block only
     { size: 128, owner: "c" },
   ]);
   const probe = new Map([[range.address + 70, hop("b")]]);
-  expect(Object.fromEntries(planOf(viewOf("a", owned), new Map(), probe))).toEqual({
+  expect(Object.fromEntries(planHostRoutes(viewOf("a", owned), new Map(), probe))).toEqual({
     "10.9.0.0/24": { kind: "bridge" },
     "10.9.0.64/26": { kind: "sleeve", owner: "name-b" },
     "10.9.0.70/32": { kind: "direct", isProbe: true, ...hop("b") },
     "10.9.0.128/25": { kind: "sleeve", owner: "name-c" },
   });
   const without = { ...viewOf("a", owned), present: new Set(["a", "b"] as PeerKey[]) };
-  expect(planOf(without, new Map(), new Map()).get("10.9.0.128/25")).toEqual({ kind: "unreachable" });
+  expect(planHostRoutes(without, new Map(), new Map()).get("10.9.0.128/25")).toEqual({ kind: "unreachable" });
   owned.delete("c" as PeerKey);
-  expect([...planOf(viewOf("a", owned), new Map(), new Map()).keys()]).toEqual(["10.9.0.0/24", "10.9.0.64/26"]);
+  expect([...planHostRoutes(viewOf("a", owned), new Map(), new Map()).keys()]).toEqual(["10.9.0.0/24", "10.9.0.64/26"]);
   const all = ownedBy([{ size: 256, owner: "a" }].map((one) => ({ ...one, size: 256 })));
-  expect(Object.fromEntries(planOf(viewOf("b", all), new Map(), new Map()))).toEqual({
+  expect(Object.fromEntries(planHostRoutes(viewOf("b", all), new Map(), new Map()))).toEqual({
     "10.9.0.0/24": { kind: "sleeve", owner: "name-a" },
   });
 });
@@ -98,7 +106,7 @@ test("who owns too many small blocks has routes to the largest, and others to al
     ["b" as PeerKey, [...singles, { start: 8_192, end: 16_384 }]],
     ["c" as PeerKey, [{ start: 16_384, end: 32_768 }]],
   ]);
-  const plan = planOf({ ...viewOf("a", owned), range: { address: 0, prefixLength: 16 } }, new Map(), new Map());
+  const plan = planHostRoutes({ ...viewOf("a", owned), range: { address: 0, prefixLength: 16 } }, new Map(), new Map());
   expect(plan.size).toBe(2 + blocksPerOwnerMax);
   expect([...plan.keys()]).toEqual(expect.arrayContaining(["0.0.32.0/19", "0.0.64.0/18"]));
   const text = unroutedText(viewOf("a", owned));

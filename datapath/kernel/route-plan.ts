@@ -10,7 +10,7 @@
  */
 import { type Cidr, formatCidr, type Ipv4 } from "../../base/address.ts";
 import type { HostId, PeerKey } from "../../base/host-id.ts";
-import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
+import type { RoutedOwnership } from "../../ipam-crdt/ipam-types.ts";
 import { alignedBlocks } from "../../ipam-crdt/range.ts";
 
 /**
@@ -23,7 +23,7 @@ const blocksMax = 60_000;
 const ownersShown = 3;
 
 /** The next hop of a direct route: a host on one of our network segments, or at the other end of a tunnel. */
-export interface NextHop {
+export interface DirectNextHop {
   readonly address: string;
   readonly device: string;
   /** The MAC of the other host's VXLAN device. It is set only for a next hop behind VXLAN. */
@@ -31,23 +31,23 @@ export interface NextHop {
 }
 
 /** Where the route for a block of addresses leads. */
-export type Way =
+export type RouteTarget =
   | { readonly kind: "bridge" }
   /** The host that owns the block is gone. */
   | { readonly kind: "unreachable" }
   /** The route leads through the sleeve to the owner's TAP device, whose MAC is the owner's host id. */
   | { readonly kind: "sleeve"; readonly owner: HostId }
   /** A plain route or a tunnel. With `isProbe` it carries only probes, which test the path for the owner's blocks. */
-  | ({ readonly kind: "direct"; readonly isProbe: boolean } & NextHop);
+  | ({ readonly kind: "direct"; readonly isProbe: boolean } & DirectNextHop);
 
 /** The route for each block. Keys have the form `10.32.64.0/18`, and the longest prefix wins. */
-export type Plan = ReadonlyMap<string, Way>;
+export type RoutePlan = ReadonlyMap<string, RouteTarget>;
 
 /**
  * Yields, for each other host that owns addresses, the CIDR blocks that get routes, and the number of blocks that the
  * limits leave without a route. The largest blocks are preferred.
  */
-function* routedBlocks({ self, owned }: Pick<Ownership, "self" | "owned">): Generator<RoutedBlocks> {
+function* routedBlocks({ self, owned }: Pick<RoutedOwnership, "self" | "owned">): Generator<RoutedBlocks> {
   let room = blocksMax;
   for (const [owner, ranges] of owned) {
     if (owner === self) continue;
@@ -65,7 +65,7 @@ interface RoutedBlocks {
 }
 
 /** Returns a warning if some blocks get no route, so that their containers are unreachable. O(blocks). */
-export function unroutedText(ownership: Ownership): string | undefined {
+export function unroutedText(ownership: RoutedOwnership): string | undefined {
   const missing = [...routedBlocks(ownership)].filter(({ leftOut }) => leftOut > 0);
   if (missing.length === 0) return undefined;
   const names = missing.map(({ owner, leftOut }) => `${leftOut} blocks of ${ownership.idOf(owner)}`);
@@ -78,17 +78,17 @@ export function unroutedText(ownership: Ownership): string | undefined {
  * Computes the host's routes. `direct` has the next hop for each peer whose blocks bypass the sleeve.
  * `probes` has the next hop for each peer address to which probes are sent.
  */
-export function planOf(
-  ownership: Ownership,
-  direct: ReadonlyMap<HostId, NextHop>,
-  probes: ReadonlyMap<Ipv4, NextHop>,
-): Plan {
-  const plan = new Map<string, Way>([[formatCidr(ownership.range), { kind: "bridge" }]]);
+export function planHostRoutes(
+  ownership: RoutedOwnership,
+  direct: ReadonlyMap<HostId, DirectNextHop>,
+  probes: ReadonlyMap<Ipv4, DirectNextHop>,
+): RoutePlan {
+  const plan = new Map<string, RouteTarget>([[formatCidr(ownership.range), { kind: "bridge" }]]);
   for (const { owner: key, blocks } of routedBlocks(ownership)) {
     const owner = ownership.idOf(key);
     const hop = direct.get(owner);
-    const sleeve: Way = ownership.present.has(key) ? { kind: "sleeve", owner } : { kind: "unreachable" };
-    const way: Way = hop ? { kind: "direct", isProbe: false, ...hop } : sleeve;
+    const sleeve: RouteTarget = ownership.present.has(key) ? { kind: "sleeve", owner } : { kind: "unreachable" };
+    const way: RouteTarget = hop ? { kind: "direct", isProbe: false, ...hop } : sleeve;
     for (const block of blocks) plan.set(formatCidr(block), way);
   }
   for (const [address, hop] of probes)
@@ -102,6 +102,6 @@ function largest(blocks: readonly Cidr[], count: number): readonly Cidr[] {
 }
 
 /** Whether the host with `key` owns the address, according to the ring. O(the host's ranges). */
-export function owns({ owned }: Pick<Ownership, "owned">, key: PeerKey, address: Ipv4): boolean {
+export function owns({ owned }: Pick<RoutedOwnership, "owned">, key: PeerKey, address: Ipv4): boolean {
   return owned.get(key)?.some(({ start, end }) => address >= start && address < end) ?? false;
 }

@@ -1,7 +1,7 @@
 /** When a direct way is taken and left, with every answer's time given. */
 import { expect, test } from "vitest";
 import type { HostId } from "../../base/host-id.ts";
-import { type Probe, RouteProbes } from "./route-probes.ts";
+import { type RouteProbe, RouteProbes } from "./route-probes.ts";
 
 const peer = "02:00:00:00:00:02" as HostId;
 const lookMs = 200;
@@ -11,12 +11,12 @@ function world() {
   const probes = new RouteProbes(() => `${++nonces}`);
   let now = 0;
   probes.reconcile(now, new Map([[peer, "10.32.0.1"]]));
-  const sent: Probe[] = [];
+  const sent: RouteProbe[] = [];
   return {
     probes,
     sent,
     /** Polls until `done`, and returns how long that took; -1: not within a minute. */
-    until: (done: () => boolean, answers: (probe: Probe) => boolean): number => {
+    until: (done: () => boolean, answers: (probe: RouteProbe) => boolean): number => {
       for (const began = now; now - began <= 60_000; now += lookMs) {
         probes.noteUse(now);
         for (const probe of probes.due(now)) {
@@ -86,7 +86,7 @@ test("one lost answer changes nothing, nor does a stall of our own; and a forged
   expect(sent.length - before).toBeGreaterThan(100);
   probes.due(20_000_000);
   expect(probes.isAlive(peer)).toBe(true);
-  const last = sent.at(-1) as Probe;
+  const last = sent.at(-1) as RouteProbe;
   probes.answered(0, last);
   expect(probes.isAlive(peer)).toBe(true);
   probes.reconcile(0, new Map());
@@ -98,7 +98,7 @@ test.each([
   { roundTripMs: 0, lost: [10, 20, 21, 22, 23, 24] },
 ])("a way stays with a round trip of $roundTripMs ms and the lost probes $lost", ({ roundTripMs, lost }) => {
   const { probes } = world();
-  const arriving = new Map<number, readonly Probe[]>();
+  const arriving = new Map<number, readonly RouteProbe[]>();
   for (let now = 0; now < 60_000; now += lookMs) {
     arriving.set(now + roundTripMs, probes.due(now));
     for (const probe of arriving.get(now) ?? [])

@@ -45,7 +45,7 @@ const penaltyHalfLife: Millis = 60_000;
 /** The maximum number of unanswered probes remembered for each path. It is enough for a round trip of 12 s. */
 const awaitedMax = 32;
 
-export interface Probe {
+export interface RouteProbe {
   /** The peer's address in the range. */
   readonly address: string;
   readonly nonce: string;
@@ -109,7 +109,7 @@ export class RouteProbes {
   }
 
   /** Marks silent paths as dead, and returns the probes to send now. Call it a few times a second. */
-  due(now: Millis): readonly Probe[] {
+  due(now: Millis): readonly RouteProbe[] {
     // If this call is late, answers may still be waiting in the socket, so the delay does not count as silence.
     const late = Math.max(0, now - (this.#reconciledAt ?? now) - quickMs);
     this.#reconciledAt = now;
@@ -131,7 +131,7 @@ export class RouteProbes {
     return [...urgent.slice(0, urgentAtOnce), ...others].slice(0, probesAtOnce).map((way) => this.#ask(now, way));
   }
 
-  #ask(now: Millis, way: Way): Probe {
+  #ask(now: Millis, way: Way): RouteProbe {
     const nonce = this.#nonce();
     if (way.awaited.size >= awaitedMax) way.awaited.delete(way.awaited.keys().next().value as string);
     way.awaited.set(nonce, now);
@@ -141,7 +141,7 @@ export class RouteProbes {
     return { address: way.address, nonce };
   }
 
-  answered(now: Millis, { address, nonce }: Probe): void {
+  answered(now: Millis, { address, nonce }: RouteProbe): void {
     for (const way of this.#ways.values()) {
       if (way.address !== address) continue;
       const sentAt = way.awaited.get(nonce);

@@ -3,7 +3,7 @@ import type { Carrier, RouteState } from "../fast-path-types.ts";
 import type { KernelSettings } from "./settings.ts";
 
 /** The state of one carrier (plain route, IPIP or VXLAN) to a peer. */
-export type Attempt = { readonly carrier: Carrier } & (
+export type CarrierState = { readonly carrier: Carrier } & (
   | { readonly state: "unavailable"; readonly why: string }
   /** `unaddressed`: the peer offers no address to probe. `recovering`: more answers in a row are needed. */
   | { readonly state: "alive" | "recovering" | "silent" | "unaddressed"; readonly device: string }
@@ -15,7 +15,7 @@ type ReasonFacts = KernelSettings & { readonly address: string };
 const names = { route: "plain route", ipip: "IPIP", vxlan: "VXLAN" } as const;
 
 /** Sums up `attempts`, ordered best first. The reason names the carrier in use, and why each better one is not used. */
-export function routeStateOf(attempts: readonly Attempt[], facts: ReasonFacts): RouteState {
+export function routeStateOf(attempts: readonly CarrierState[], facts: ReasonFacts): RouteState {
   const used = attempts.find(({ state }) => state === "alive");
   const failed = used === undefined ? attempts : attempts.slice(0, attempts.indexOf(used));
   const reasons = failed.map((attempt) => `no ${names[attempt.carrier]}: ${whyNot(attempt, facts)}`);
@@ -31,7 +31,7 @@ export function routeStateOf(attempts: readonly Attempt[], facts: ReasonFacts): 
   return { state: "in-use", carrier, why };
 }
 
-function whyNot(attempt: Attempt, { address, port: probePort, tunnelPort: vxlanPort }: ReasonFacts): string {
+function whyNot(attempt: CarrierState, { address, port: probePort, tunnelPort: vxlanPort }: ReasonFacts): string {
   if (attempt.state === "unavailable") return attempt.why;
   if (attempt.state === "unaddressed") return "the peer has not offered an address to probe";
   if (attempt.state === "recovering") return "probes pass, and more in a row are needed";

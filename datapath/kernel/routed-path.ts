@@ -21,19 +21,19 @@ import { tunnelDevices } from "../../host/devices/network-devices.ts";
 import { overlayTap } from "../../host/devices/tap.ts";
 import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { oneAtATime } from "../../host/serialize.ts";
-import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
+import type { RoutedOwnership } from "../../ipam-crdt/ipam-types.ts";
 import { notRoutedYet } from "../fast-path-reason.ts";
 import type { Carrier, FastPathKernel, RouteState } from "../fast-path-types.ts";
 import { HostRoutes, type PeerWay } from "./host-routes.ts";
 import { HostTunnels } from "./host-tunnels.ts";
 import { openProbeSocket, type ProbeSocket } from "./probe-socket.ts";
-import { type NextHop, owns } from "./route-plan.ts";
+import { type DirectNextHop, owns } from "./route-plan.ts";
 import { RouteProbes } from "./route-probes.ts";
-import { type Attempt, routeStateOf } from "./route-reason.ts";
+import { type CarrierState, routeStateOf } from "./route-reason.ts";
 import { countRoutedPackets, ensureRouted, guardRouted, routedHolds, setHostAddress } from "./routed.ts";
 import { routedTable } from "./routed-rules.ts";
 import { tunnels } from "./routed-tunnels.ts";
-import { problemOf, type Segment, segmentsOf } from "./segment.ts";
+import { segmentsOf, type UnderlaySegment, underlayProblem } from "./segment.ts";
 import type { KernelPathParts } from "./settings.ts";
 
 const reconcileEveryMs = 200;
@@ -49,7 +49,7 @@ export class RoutedShell {
   /** Whether this host may allocate its addresses in the range. */
   readonly #isOpen = new Variable(false);
   readonly #underlay: Controller;
-  #segments: ReadonlyMap<string, Segment> = new Map();
+  #segments: ReadonlyMap<string, UnderlaySegment> = new Map();
   #ejected: ReadonlySet<string> = new Set();
   #problems = "";
   readonly #tunnels: HostTunnels;
@@ -201,7 +201,7 @@ export class RoutedShell {
    */
   async #haveSettingsChanged(): Promise<boolean> {
     const devices = new Set([...this.#segments.values()].flatMap(({ device }) => device ?? []));
-    const problems = JSON.stringify(await Promise.all([...devices].map(problemOf)));
+    const problems = JSON.stringify(await Promise.all([...devices].map(underlayProblem)));
     const haveChanged = problems !== this.#problems;
     this.#problems = problems;
     return haveChanged;
@@ -233,10 +233,10 @@ export class RoutedShell {
   }
 
   /** Returns the possible direct paths to a peer, best first: a plain route, then IPIP, then VXLAN. */
-  #waysTo({ key, id, address, hostAddress, tunnelAddresses }: Agreed, ownership: Ownership): readonly PeerWay[] {
+  #waysTo({ key, id, address, hostAddress, tunnelAddresses }: Agreed, ownership: RoutedOwnership): readonly PeerWay[] {
     const { device, why } = this.#segments.get(address) ?? {};
     if (device === undefined) return [];
-    const way = (carrier: Carrier, hop: NextHop, offered: Ipv4 | undefined): PeerWay => {
+    const way = (carrier: Carrier, hop: DirectNextHop, offered: Ipv4 | undefined): PeerWay => {
       // A host may only claim an address that it owns.
       const target = offered !== undefined && owns(ownership, key, offered) ? offered : undefined;
       return { id: `${id} ${carrier}`, host: id, carrier, hop, target };
@@ -288,7 +288,7 @@ export class RoutedShell {
     const segment = this.#segments.get(address);
     if (segment === undefined) return notRoutedYet;
     if (segment.device === undefined) return { state: "unavailable", why: segment.why as string };
-    const attempts = (["route", ...tunnels] as const).map((carrier): Attempt => {
+    const attempts = (["route", ...tunnels] as const).map((carrier): CarrierState => {
       const way = ways.find((candidate) => candidate.carrier === carrier);
       if (way !== undefined) return { carrier, state: this.#probedState(now, way), device: way.hop.device };
       const why = carrier === "route" ? segment.why : this.#tunnels.whyLacking(carrier);
@@ -297,7 +297,7 @@ export class RoutedShell {
     return routeStateOf(attempts, { ...this.#parts.settings, address });
   }
 
-  #probedState(now: number, { id, target }: PeerWay): Exclude<Attempt["state"], "unavailable"> {
+  #probedState(now: number, { id, target }: PeerWay): Exclude<CarrierState["state"], "unavailable"> {
     if (target === undefined) return "unaddressed";
     if (this.#probes.isAlive(id)) return "alive";
     return this.#probes.awaits(now, id) === undefined ? "silent" : "recovering";

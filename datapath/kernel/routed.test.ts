@@ -6,7 +6,7 @@ import { addBridgePort, ensureBridge } from "../../host/devices/bridge.ts";
 import { ensureTap } from "../../host/devices/tap.ts";
 import { removeAllRouting } from "../../host/kernel/routing.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../host/testing/scratch-namespace.ts";
-import { declareRoutes, routeOf } from "./host-routes.ts";
+import { declareRoutes, kernelRouteFor } from "./host-routes.ts";
 import { ensureRouted, guardRouted, type RoutedConsent, setRoutedConsent } from "./routed.ts";
 
 const range = { address: 0x0a200000, prefixLength: 12 };
@@ -91,7 +91,7 @@ test("the host's own networks keep their routes, older or newer than ours, and o
   const blocks = ["10.40.0.0/16", "10.41.0.0/16", "10.42.0.0/16"];
   await declareRoutes(
     host.kernel,
-    blocks.map((block) => routeOf(block, { kind: "sleeve", owner: peer }, 1376)),
+    blocks.map((block) => kernelRouteFor(block, { kind: "sleeve", owner: peer }, 1376)),
   );
   await addNetwork("newer", "10.41.0.1/16");
   expect(await show("route", "get", "10.40.0.9")).toContain("dev older");

@@ -7,7 +7,7 @@ import { readSysctl } from "../../host/devices/sysctl.ts";
 import { routeTo } from "../../host/netlink/route.ts";
 
 /** How an underlay address is reached. */
-export interface Segment {
+export interface UnderlaySegment {
   /** The egress interface towards the address. Undefined if there is no usable route. */
   readonly device: string | undefined;
   /** The source address of this host's packets to the address. */
@@ -16,16 +16,16 @@ export interface Segment {
   readonly why: string | undefined;
 }
 
-export async function segmentsOf(addresses: readonly string[]): Promise<ReadonlyMap<string, Segment>> {
+export async function segmentsOf(addresses: readonly string[]): Promise<ReadonlyMap<string, UnderlaySegment>> {
   const routes = await Promise.all(
     addresses.map(async (address) => (familyOf(address) === "IPv4" && isIp(address) ? routeTo(address) : undefined)),
   );
   const devices = [...new Set(routes.flatMap((route) => route?.device ?? []))];
   const problems = new Map(
-    await Promise.all(devices.map(async (device) => [device, await problemOf(device)] as const)),
+    await Promise.all(devices.map(async (device) => [device, await underlayProblem(device)] as const)),
   );
   return new Map(
-    addresses.map((address, at): [string, Segment] => {
+    addresses.map((address, at): [string, UnderlaySegment] => {
       const { device, gateway, source } = routes[at] ?? {};
       if (device === undefined) return [address, { device, why: `this host has no route to ${address}` }];
       // A tunnel must not lead into the mesh itself.
@@ -39,7 +39,7 @@ export async function segmentsOf(addresses: readonly string[]): Promise<Readonly
 }
 
 /** Describes a setting that blocks containers' packets on an interface of the underlay. Reads files only. */
-export async function problemOf(device: string): Promise<string | undefined> {
+export async function underlayProblem(device: string): Promise<string | undefined> {
   const setting = async (interfaceName: string, name: string) =>
     Number((await readSysctl(`net/ipv4/conf/${interfaceName}/${name}`)) ?? 0);
   if ((await setting(device, "forwarding")) === 0) {

@@ -9,7 +9,7 @@ import type { EventOutput } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import { vxlanPortOf } from "../../host/devices/network-devices.ts";
 import type { Kernel } from "../../host/kernel/state.ts";
-import type { Ownership } from "../../ipam-crdt/ipam-types.ts";
+import type { RoutedOwnership } from "../../ipam-crdt/ipam-types.ts";
 import type { FastPathOptions, FastPathPolicy, KernelPathInput } from "../fast-path-types.ts";
 
 /** The value of `--fast-path`. The default, `auto`, enables the fast path only if the mesh is not encrypted. */
@@ -49,7 +49,7 @@ export interface KernelPathParts {
   /** Allocates this host's own address in the mesh's range for a device. Repeated calls return the same address. */
   allocateHostAddress(device: string): Promise<Ipv4>;
   /** Returns which host owns which addresses. Undefined unless the mesh is known to be routed. */
-  ownership(): Ownership | undefined;
+  ownership(): RoutedOwnership | undefined;
 }
 
 interface LaunchOptions {

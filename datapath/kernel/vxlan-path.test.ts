@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { FastPathEntries } from "./fast-path-entries.ts";
-import { entriesOf } from "./vxlan-path.ts";
+import { nextVxlanEntries } from "./vxlan-path.ts";
 
 const present: FastPathEntries = {
   addresses: new Set(["10.0.0.2", "10.0.0.3"]),
@@ -23,7 +23,7 @@ const peers = [{ key: "2" as PeerKey, shortId: 2, address: "10.0.0.2", mac: "pee
 
 test("what an earlier router left stays, but for peers that refuse and MACs that moved", () => {
   const inherited = { refused: new Set(["10.0.0.3"]), ejected: new Set<string>(), endpoints: new Map([["c", ""]]) };
-  expect(entriesOf({ peers: [], macs: new Map(), inherited }, present)).toEqual({
+  expect(nextVxlanEntries({ peers: [], macs: new Map(), inherited }, present)).toEqual({
     addresses: new Set(["10.0.0.2"]),
     steered: new Map([["a", 2]]),
     forwarded: new Map([
@@ -34,7 +34,7 @@ test("what an earlier router left stays, but for peers that refuse and MACs that
 });
 
 test("once it is settled only what was agreed is there", () => {
-  expect(entriesOf({ peers, macs: new Map([["d", 2]]), inherited: undefined }, present)).toEqual({
+  expect(nextVxlanEntries({ peers, macs: new Map([["d", 2]]), inherited: undefined }, present)).toEqual({
     addresses: new Set(["10.0.0.2"]),
     steered: new Map([["d", 2]]),
     forwarded: new Map([
@@ -46,10 +46,13 @@ test("once it is settled only what was agreed is there", () => {
 
 test("an ejected host keeps no entry of an earlier router, also if it moved before", () => {
   const inherited = { refused: new Set<string>(), ejected: new Set<string>(), endpoints: new Map() };
-  const moved = entriesOf({ peers: [{ ...peers[0]!, address: "10.0.0.9" }], macs: new Map(), inherited }, present);
+  const moved = nextVxlanEntries(
+    { peers: [{ ...peers[0]!, address: "10.0.0.9" }], macs: new Map(), inherited },
+    present,
+  );
   const ejected = { ...inherited, ejected: new Set(["peer2"]) };
   for (const before of [present, moved])
-    expect(entriesOf({ peers: [], macs: new Map(), inherited: ejected }, before)).toEqual({
+    expect(nextVxlanEntries({ peers: [], macs: new Map(), inherited: ejected }, before)).toEqual({
       addresses: new Set(["10.0.0.3"]),
       steered: new Map([["b", 3]]),
       forwarded: new Map([["b", "10.0.0.3"]]),

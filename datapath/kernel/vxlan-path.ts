@@ -190,7 +190,7 @@ export class FastPathShell {
     const newest = this.#wanted.get();
     if (!newest) return;
     const macs = new Map([...newest.macs].filter(([mac]) => this.#hasNetwork(splitMac(mac).network)));
-    const wanted = entriesOf({ ...newest, macs }, present);
+    const wanted = nextVxlanEntries({ ...newest, macs }, present);
     this.#present = undefined;
     await changeFastPathEntries(present, wanted);
     this.#present = wanted;
@@ -198,7 +198,10 @@ export class FastPathShell {
 }
 
 /** Computes the kernel's next entries from its present ones. */
-export function entriesOf({ peers, macs, inherited }: FastPathKernel, present: FastPathEntries): FastPathEntries {
+export function nextVxlanEntries(
+  { peers, macs, inherited }: FastPathKernel,
+  present: FastPathEntries,
+): FastPathEntries {
   const addressOf = new Map(peers.map(({ shortId, address }) => [shortId, address]));
   const addresses = new Set(peers.map(({ address }) => address));
   const steered = new Map(macs);

@@ -8,7 +8,7 @@ import { shortIdOf } from "../../base/host-id.ts";
 import { type Random, randomBelow, randomFraction, seededRandom } from "../../base/random.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
-import { type Identity, identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity, type Identity } from "../../crypto/identity.ts";
 import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import { DatapathControl } from "../control.ts";
 import type { DatapathInput, DatapathOutput, OverlayPeer } from "../datapath-types.ts";
@@ -68,7 +68,7 @@ export class ToyMesh {
     this.#crypto = crypto;
     this.#encrypted = encrypted;
     this.random = seededRandom(seed);
-    const identities = Array.from({ length: count }, (_, i) => identityOf(crypto, new Uint8Array(32).fill(i + 1)));
+    const identities = Array.from({ length: count }, (_, i) => deriveIdentity(crypto, new Uint8Array(32).fill(i + 1)));
     this.hosts = identities.map((identity, i) => ({
       identity,
       shortId: shortIdOf(identity.id),

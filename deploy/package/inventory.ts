@@ -8,7 +8,7 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-export interface Part {
+export interface InventoryPart {
   readonly name: string;
   readonly version: string;
   /** Package URL. */
@@ -42,7 +42,7 @@ function lockedIn(project: string): Readonly<Record<string, Locked>> {
  * Describes an npm package from its entry in the lock file and its licence file below `folder`.
  * @throws if it has no licence
  */
-export function npmPart(name: string, folder = join(root, "node_modules"), locked = packages): Part {
+export function npmPart(name: string, folder = join(root, "node_modules"), locked = packages): InventoryPart {
   const entry = locked[`node_modules/${name}`];
   const file = readdirSync(join(folder, name)).find((fileName) => /^(licen[cs]e|copying)/i.test(fileName));
   if (entry?.license === undefined || file === undefined) throw new Error(`the npm package ${name} has no licence`);
@@ -58,7 +58,7 @@ export function npmPart(name: string, folder = join(root, "node_modules"), locke
 }
 
 /** Describes the npm packages that the web page of `weave map` needs in production. */
-export function pageParts(): readonly Part[] {
+export function pageParts(): readonly InventoryPart[] {
   const locked = lockedIn("router/map/page");
   const names = Object.entries(locked).flatMap(([path, { dev }]) =>
     path === "" || dev === true ? [] : [path.replace(/^node_modules\//, "")],
@@ -79,7 +79,7 @@ const commonLicenses: Readonly<Record<string, readonly string[]>> = {
  * Describes the libraries that are linked into our native parts, with the versions of the Debian packages that supply
  * them.
  */
-export function linkedParts(): readonly Part[] {
+export function linkedParts(): readonly InventoryPart[] {
   const compiler = execFileSync("g++", ["-dumpversion"], { encoding: "utf8" }).trim().split(".")[0];
   const linked = [
     ["libsodium-dev", "libsodium", "ISC"],
@@ -103,7 +103,7 @@ export function linkedParts(): readonly Part[] {
 }
 
 /** Describes BoringSSL. Its version is that of the Rust crate from which `datapath/native/boringssl.sh` takes it. */
-export function boringSslPart(): Part {
+export function boringSslPart(): InventoryPart {
   const read = (file: string) => readFileSync(join(root, "build/boringssl", file), "utf8");
   const [crate = "", version = "", content = ""] = read("crate").trim().split(" ");
   return {
@@ -116,7 +116,7 @@ export function boringSslPart(): Part {
   };
 }
 
-export function writeInventory(folder: string, version: string, parts: readonly Part[]): void {
+export function writeInventory(folder: string, version: string, parts: readonly InventoryPart[]): void {
   const sorted = parts.toSorted((a, b) => (a.purl < b.purl ? -1 : 1));
   const bill = {
     bomFormat: "CycloneDX",

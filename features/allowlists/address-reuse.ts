@@ -5,7 +5,7 @@
 import type { Input } from "../../base/input.ts";
 import type { Clock, Millis } from "../../base/time.ts";
 import { isClosed } from "../../host/containers/attachment.ts";
-import { addressesOn, type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import { addressesOn, type EndpointRow, visibleContainerId } from "../containers/endpoint-row.ts";
 import type { HostAllowlists } from "../containers/host-allowlists.ts";
 import type { EndpointsView } from "../feature.ts";
 import type { Check } from "./permissions.ts";
@@ -62,7 +62,9 @@ export class AddressReuse {
    * @throws HOST_NETLINK_REFUSED
    */
   async clearConnections(id: string): Promise<void> {
-    const addresses = new Set(this.#rows.get().flatMap((row) => (idOf(row) === id ? sourcesOf(row) : [])));
+    const addresses = new Set(
+      this.#rows.get().flatMap((row) => (visibleContainerId(row) === id ? sourcesOf(row) : [])),
+    );
     const own = this.#cleared.union(new Set([...this.#unrestricted.values()].flat()));
     const fresh = [...addresses].filter((address) => !own.has(useOf(id, address)));
     await Promise.all(fresh.map((address) => this.#deps.platform.forgetConnections(address)));
@@ -102,7 +104,7 @@ export class AddressReuse {
 }
 
 function usesOf(row: EndpointRow): readonly string[] {
-  return sourcesOf(row).map((address) => useOf(idOf(row), address));
+  return sourcesOf(row).map((address) => useOf(visibleContainerId(row), address));
 }
 
 /** Returns an interface's source addresses: those in the mesh, and those on Docker's egress interface. */

@@ -9,7 +9,7 @@ import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { type Allowlist, allowCommand, formatEntry, restrictionText } from "../containers/allowlist.ts";
 import type { Hop } from "../decision/connection.ts";
 import { factFields } from "../decision/interface-facts.ts";
-import { type Endpoint, meshState } from "../decision/mesh.ts";
+import { type MeshInterface, meshState } from "../decision/mesh.ts";
 import { type Contribution, denied, type Model, missingFacts } from "../decision/model.ts";
 import { HostFacts, SharedState, type Snapshot } from "../decision/snapshot.ts";
 import type { MeshNames } from "../dns/mesh-names.ts";
@@ -104,7 +104,7 @@ const modelWith = (entryAt: EntryNamer): Model => ({
  * Works out what the mesh-wide lists allow the client of a recorded connection on this hop. Its host's facts cannot say,
  * because the container may have stopped, and the lists may be those of a plan.
  */
-function meshListsOfRecorded(snapshot: Snapshot, client: Endpoint, hop: Hop): readonly AllowlistFacts[] {
+function meshListsOfRecorded(snapshot: Snapshot, client: MeshInterface, hop: Hop): readonly AllowlistFacts[] {
   const { recordedNetworks } = client;
   if (recordedNetworks === undefined) return [];
   const { lists, domain, replicasOf } = snapshot.get(meshListsState);
@@ -131,7 +131,7 @@ function meshListsOfRecorded(snapshot: Snapshot, client: Endpoint, hop: Hop): re
 }
 
 /** Returns the container whose packet enters its own host on this hop, by whichever of its interfaces. */
-function senderAt({ entry, earlier, connection: { from } }: Hop): Endpoint | undefined {
+function senderAt({ entry, earlier, connection: { from } }: Hop): MeshInterface | undefined {
   if ("endpoint" in entry) return entry.endpoint;
   return earlier.length === 0 && from.kind === "container" ? from.endpoint : undefined;
 }
@@ -195,7 +195,7 @@ function missingEntry(snapshot: Snapshot, denying: readonly AllowlistFacts[], ho
 function refusal(
   snapshot: Snapshot,
   denying: readonly AllowlistFacts[],
-  client: Endpoint,
+  client: MeshInterface,
   hop: Hop,
   entryAt: EntryNamer,
 ) {

@@ -9,13 +9,13 @@ import {
   type AllowlistEntry,
   type AppliedAllowlist,
   allowCommand,
-  covers,
+  coversEntry,
   egressLabel,
   formatEntry,
   parseAllowlist,
 } from "../containers/allowlist.ts";
-import type { Description } from "../containers/descriptions.ts";
-import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import type { ContainerDescription } from "../containers/descriptions.ts";
+import { type EndpointRow, visibleContainerId } from "../containers/endpoint-row.ts";
 import type { EditableAllowlist, HostAllowlists } from "../containers/host-allowlists.ts";
 import type { StoredContainers } from "../containers/stored-containers.ts";
 import type { EndpointsView } from "../feature.ts";
@@ -94,7 +94,7 @@ function stillDenied(deps: Deps, list: AppliedAllowlist, added: Allowlist): Read
     scope === "container" || !("name" in entry) || entry.name.includes(".");
   const warnings = others.flatMap((other) =>
     added
-      .filter((entry) => mayLack(other, entry) && !other.entries.some((wider) => covers(wider, entry)))
+      .filter((entry) => mayLack(other, entry) && !other.entries.some((wider) => coversEntry(wider, entry)))
       .map(formatEntry)
       .map(
         (text) =>
@@ -107,11 +107,11 @@ function stillDenied(deps: Deps, list: AppliedAllowlist, added: Allowlist): Read
 /** Warns of removed entries whose destination another entry of the list still allows, wholly or in part. */
 export function stillAllowed(entries: Allowlist, removed: Allowlist): readonly string[] {
   return removed.flatMap((entry) => {
-    const wider = entries.find((kept) => covers(kept, entry));
+    const wider = entries.find((kept) => coversEntry(kept, entry));
     if (wider) return `${formatEntry(entry)} is still allowed by the entry ${formatEntry(wider)}`;
     // A kept entry may allow one of the removed entry's ports, or only the public addresses of a private name.
     const partOf = ({ port }: AllowlistEntry) => ({ ...(port && { port }), ...entry, isPrivate: false });
-    const partial = entries.find((kept) => covers(kept, partOf(kept)));
+    const partial = entries.find((kept) => coversEntry(kept, partOf(kept)));
     return partial ? `${formatEntry(entry)} is still partly allowed by the entry ${formatEntry(partial)}` : [];
   });
 }
@@ -121,7 +121,7 @@ function listsOf({ lists, endpoints, stored }: Deps, text: string) {
   const running = endpoints.all().flatMap(({ description }) => description ?? []);
   const known = [...running, ...stored.existing().flatMap(({ description }) => description ?? [])];
   const description = containerMeant(text, known);
-  const rows = endpoints.all().filter((row) => idOf(row) === description.id);
+  const rows = endpoints.all().filter((row) => visibleContainerId(row) === description.id);
   // A stopped container has no rows, so take the networks on which it last ran.
   const networks = rows.length > 0 ? rows : (stored.get(description.id)?.addresses ?? []);
   const interfaces = [{ network: defaultNetwork, description }, ...networks];
@@ -129,7 +129,7 @@ function listsOf({ lists, endpoints, stored }: Deps, text: string) {
 }
 
 /** @param known running containers first, because a removed one may still be stored under the same name */
-function containerMeant(text: string, known: readonly Description[]): Description {
+function containerMeant(text: string, known: readonly ContainerDescription[]): ContainerDescription {
   const byId = text.length < idPrefixLengthMin ? [] : known.filter(({ id }) => id.startsWith(text));
   const isUnique = new Set(byId.map(({ id }) => id)).size === 1;
   const meant = known.find(({ name }) => name === text) ?? (isUnique ? byId[0] : undefined);
@@ -161,7 +161,7 @@ function hostListsOf({ lists }: Deps, network: string): readonly EditableAllowli
 
 /** Returns the interfaces of each running container to which the list applies. */
 function boundBy({ lists, endpoints }: Deps, list: AppliedAllowlist): readonly (readonly EndpointRow[])[] {
-  const containers = [...Map.groupBy(endpoints.all(), idOf).values()];
+  const containers = [...Map.groupBy(endpoints.all(), visibleContainerId).values()];
   return containers.filter((rows) => lists.of(rows).some((other) => allowlistName(other) === allowlistName(list)));
 }
 

@@ -8,7 +8,7 @@ import {
 import { packetsGone } from "../../host/nftables/kernel.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import { Resets } from "../policy/established.ts";
-import { judgedAddresses } from "../policy/pod-interface.ts";
+import { policyAddresses } from "../policy/pod-interface.ts";
 import { deniedLabel } from "./rules.ts";
 
 interface Request {
@@ -27,7 +27,7 @@ interface Request {
 export async function endConnections({ rows, deniedAmong, isServiceAddress }: Request): Promise<void> {
   // Wait until no packet is traversing the previous rules, because it could still open a connection.
   await packetsGone();
-  const addresses = new Set(rows.flatMap(judgedAddresses));
+  const addresses = new Set(rows.flatMap(policyAddresses));
   const resets = new Resets(rows, { isServiceAddress });
   let hasDenied = false;
   await scanConnections(addresses, async (connections) => {

@@ -14,7 +14,7 @@ import { event } from "../../base/machine.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { isServerAddress } from "../../base/public-address.ts";
 import type { Millis } from "../../base/time.ts";
-import { type Attachment, identityOf, startsClosed } from "../../host/containers/attachment.ts";
+import { type Attachment, sharedContainerId, startsClosed } from "../../host/containers/attachment.ts";
 import { everyMsWhile, type Task } from "../../host/system/periodic.ts";
 import {
   type Allowlist,
@@ -24,7 +24,7 @@ import {
   restrictionText,
 } from "../containers/allowlist.ts";
 import type { DirectoryView } from "../containers/directory.ts";
-import { addressesOn, type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import { addressesOn, type EndpointRow, visibleContainerId } from "../containers/endpoint-row.ts";
 import type { HostAllowlists } from "../containers/host-allowlists.ts";
 import type { StoredContainers } from "../containers/stored-containers.ts";
 import type { MeshNames } from "../dns/mesh-names.ts";
@@ -36,13 +36,13 @@ import { retainConnected, retainEveryMs } from "../policy/resolved-addresses.ts"
 import { AddressReuse, sourcesOf } from "./address-reuse.ts";
 import type { AllowlistFacts } from "./decision.ts";
 import { allowlistHandlers } from "./edits.ts";
-import { followHostAddresses, type HostAddresses } from "./host-addresses.ts";
+import { type AllowlistHostAddresses, followHostAddresses } from "./host-addresses.ts";
 import { Narrowing } from "./narrowing.ts";
-import { type Check, mayAllowHost, permissionsOf, type Sources } from "./permissions.ts";
+import { type Check, mayAllowHost, type PermissionSources, permissionsOf } from "./permissions.ts";
 import type { AllowlistsPlatform } from "./platform.ts";
 import { AllowlistScreen, type ScreenDeps } from "./query-screen.ts";
 import { setResetRoute } from "./reset-route.ts";
-import { allowlistTables, type OwnRules, ownRules, type Sender } from "./rules.ts";
+import { type AllowlistSender, allowlistTables, type OwnRules, ownRules } from "./rules.ts";
 
 interface Deps
   extends Pick<FeatureContext, "kernel" | "event" | "controllers" | "barrier">,
@@ -76,7 +76,7 @@ interface Restricted {
 }
 
 /** The rules of one container, with the rows and the version from which they were computed. */
-interface Plan extends Sender, OwnRules {
+interface Plan extends AllowlistSender, OwnRules {
   readonly rows: readonly EndpointRow[];
   readonly version: string | undefined;
   readonly checks: readonly Check[];
@@ -98,7 +98,7 @@ export class AllowlistEnforcer implements Feature {
   readonly #deps: Deps;
   /** The restricted containers, by container id. */
   readonly #restricted: Input<ReadonlyMap<string, Restricted>>;
-  readonly #host: HostAddresses;
+  readonly #host: AllowlistHostAddresses;
   readonly #bridges: Controller;
   readonly #resetRoute: Controller;
   readonly #bridgeChecks = new Revision();
@@ -191,7 +191,7 @@ export class AllowlistEnforcer implements Feature {
   async admit(row: Attachment & Partial<Pick<EndpointRow, "description" | "name">>): Promise<void> {
     // A port of Docker or podman stays closed until the container's labels are known, and is admitted again then.
     if (startsClosed(row) && row.description === undefined) return;
-    const siblings = this.#deps.endpoints.all().filter((other) => identityOf(other) === identityOf(row));
+    const siblings = this.#deps.endpoints.all().filter((other) => sharedContainerId(other) === sharedContainerId(row));
     const lists = this.#deps.lists.of([row, ...siblings]);
     const name = row.name ?? row.containerId;
     const [first] = lists;
@@ -215,7 +215,7 @@ export class AllowlistEnforcer implements Feature {
     const current = this.#deps.endpoints.get(row.hostInterface);
     if (current === undefined || !this.#deps.lists.isRestricted(current)) return;
     await this.#applied();
-    await this.#reuse.clearConnections(idOf(current));
+    await this.#reuse.clearConnections(visibleContainerId(current));
   }
 
   async #applied(): Promise<void> {
@@ -263,7 +263,7 @@ export class AllowlistEnforcer implements Feature {
   }
 
   #restrictedOf(row: EndpointRow): Restricted | undefined {
-    return this.#deps.lists.isRestricted(row) ? this.#restricted.get().get(idOf(row)) : undefined;
+    return this.#deps.lists.isRestricted(row) ? this.#restricted.get().get(visibleContainerId(row)) : undefined;
   }
 
   #versionOf(row: EndpointRow): string | undefined {
@@ -294,7 +294,7 @@ export class AllowlistEnforcer implements Feature {
     const version = this.#versionOf(first);
     const kept = before !== undefined && areSameItems(before.rows, rows) ? before : undefined;
     if (kept !== undefined && kept.version === version) return kept;
-    const sources: Sources = {
+    const sources: PermissionSources = {
       inMesh: (name) => replicas.get(name) ?? [],
       resolutions: names.server.resolvedNames.of(first).all(),
       isOwn: (address) => names.isOwn(address),
@@ -377,7 +377,7 @@ function restrictedAmong(
   const neighboursOf = (list: AppliedAllowlist) =>
     getOrCreate(found, allowlistName(list), () => boundBy(list, all, deps.directory));
   return new Map(
-    Array.from(Map.groupBy(all, idOf), ([id, rows]) => {
+    Array.from(Map.groupBy(all, visibleContainerId), ([id, rows]) => {
       const lists = deps.lists
         .of(rows)
         .map((list) => ({ ...list, neighbours: list.scope === "container" ? [] : neighboursOf(list) }));

@@ -14,14 +14,17 @@ interface Deps extends Pick<FeatureContext, "controllers" | "kernel"> {
   readonly platform: Pick<AllowlistsPlatform, "listAddresses">;
 }
 
-export interface HostAddresses {
+export interface AllowlistHostAddresses {
   /** The addresses, without loopback and link-local ones. Empty while no list needs them. */
   readonly all: Input<readonly Ip[]>;
   readonly controller: Controller;
 }
 
 /** Creates the controller that reads the addresses. The caller starts it. */
-export function followHostAddresses({ controllers, kernel, platform }: Deps, isNeeded: Input<boolean>): HostAddresses {
+export function followHostAddresses(
+  { controllers, kernel, platform }: Deps,
+  isNeeded: Input<boolean>,
+): AllowlistHostAddresses {
   const all = new Variable<readonly Ip[]>([], areSameItems);
   const changes = kernel.changes(({ routes }) => routes);
   const controller = controllers.add({

@@ -7,7 +7,7 @@ import { parseCidr } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { authorsOf, SharedValues, type SharedValuesInput } from "../../gossip/shared-values.ts";
 import { kindOf, validateValue } from "../../router/core/shared-values.ts";
@@ -17,7 +17,7 @@ import { demandOf } from "../levels/demands.ts";
 import { MeshAllowlists } from "./mesh-lists.ts";
 import { meshAllowlistVersions, recordIdOf } from "./mesh-record.ts";
 
-const identities = [1, 2, 3, 4].map((seed) => identityOf(crypto, seededRandom(seed).bytes(32)));
+const identities = [1, 2, 3, 4].map((seed) => deriveIdentity(crypto, seededRandom(seed).bytes(32)));
 const keys = identities.map(({ key }) => key);
 const signal = new AbortController().signal;
 

@@ -16,9 +16,9 @@ import { SharedValue } from "../shared-value.ts";
 
 const versionId = v.pipe(v.string(), v.regex(/^[0-9a-f]{16}$/));
 
-export type Version = v.InferOutput<typeof Version>;
+export type AllowlistVersion = v.InferOutput<typeof AllowlistVersion>;
 /** The object is strict, because an unknown field may be a restriction. */
-const Version = v.strictObject({
+const AllowlistVersion = v.strictObject({
   /** Random. */
   id: versionId,
   /** The ids of the other admins' versions that the author had. */
@@ -36,10 +36,10 @@ const Version = v.strictObject({
 });
 
 /** A value's id is `ADMIN/NETWORK`: see `recordIdOf`. */
-export const meshAllowlistVersions: SharedValue<"allowlist/NAME", Version> = new SharedValue({
+export const meshAllowlistVersions: SharedValue<"allowlist/NAME", AllowlistVersion> = new SharedValue({
   name: "allowlist/NAME",
   restricts: "allowlists",
-  schema: Version,
+  schema: AllowlistVersion,
   check(name, value) {
     const network = networkOfRecord(meshAllowlistVersions.keyOf(name)?.id ?? "");
     if (network === undefined) throw new Error(`${name} is not about a separate network`);
@@ -65,7 +65,7 @@ export function networkOfRecord(id: string): string | undefined {
 export interface StoredVersion {
   readonly recordId: string;
   /** Undefined if this release cannot read the record. */
-  readonly version: Version | undefined;
+  readonly version: AllowlistVersion | undefined;
 }
 
 export interface MeshList {
@@ -107,7 +107,7 @@ export function writesFor(
   id: string,
   entries: readonly string[],
   stored: readonly StoredVersion[],
-): readonly (readonly [recordId: string, version: Version])[] {
+): readonly (readonly [recordId: string, version: AllowlistVersion])[] {
   const others = stored.filter(({ recordId }) => recordId !== ownRecordId);
   const version = { id, replaces: others.flatMap((other) => other.version?.id ?? []), entries: [...entries] };
   // An unreadable record has no id by which it could be replaced, so it is overwritten.

@@ -4,7 +4,7 @@ import type { Ip, Prefix } from "../../base/ip.ts";
 import { isPublicAddress, isServerAddress } from "../../base/public-address.ts";
 import { type AppliedAllowlist, parseAllowlist } from "../containers/allowlist.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
-import type { Service } from "../policy/verdict.ts";
+import type { ProtocolPort } from "../policy/verdict.ts";
 import { entriesFor, permissionsOf, permits } from "./permissions.ts";
 import { AllowlistScreen } from "./query-screen.ts";
 
@@ -50,7 +50,7 @@ test.each([
     hostAddresses: ["10.32.0.1" as Ip],
   });
   const [protocol, port] = text.split(" ");
-  expect(permits(permissions, to, protocol ? ({ protocol, port: Number(port) } as Service) : undefined)).toBe(
+  expect(permits(permissions, to, protocol ? ({ protocol, port: Number(port) } as ProtocolPort) : undefined)).toBe(
     isPermitted,
   );
 });

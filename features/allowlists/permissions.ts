@@ -8,7 +8,7 @@ import { type Allowlist, type AllowlistEntry, type AppliedAllowlist, hostNames }
 import type { RecordEntry } from "../containers/record-entry.ts";
 import { withoutDomain } from "../dns/answer.ts";
 import type { Resolution } from "../dns/resolutions.ts";
-import type { Service } from "../policy/verdict.ts";
+import type { ProtocolPort } from "../policy/verdict.ts";
 import type { Permissions, Permit } from "./rules.ts";
 
 /** One of a container's lists, and what it currently allows that container. */
@@ -40,12 +40,12 @@ export function entryForNames(names: RecordEntry["names"], isService: boolean, d
   return short?.includes(".") ? best?.name : short;
 }
 
-/** Whether the entry may allow addresses of the host, so that `Sources.hostAddresses` matters. */
+/** Whether the entry may allow addresses of the host, so that `PermissionSources.hostAddresses` matters. */
 export function mayAllowHost(entry: AllowlistEntry): boolean {
   return "name" in entry && (entry.isPrivate === true || hostNames.includes(entry.name));
 }
 
-export interface Sources {
+export interface PermissionSources {
   /** The addresses of all replicas that have this name in the mesh. */
   readonly inMesh: (name: string) => readonly string[];
   readonly resolutions: readonly Resolution[];
@@ -64,7 +64,7 @@ export interface Sources {
  * Returns a function that computes the allowlist's current permissions. The function matches each resolved address
  * against the allowlist only once, and returns the same `Permit` objects for it in later calls.
  */
-export function permissionsOf(allowlist: Allowlist): (sources: Sources) => Permissions {
+export function permissionsOf(allowlist: Allowlist): (sources: PermissionSources) => Permissions {
   const networks = allowlist.filter((entry) => "network" in entry);
   const names = allowlist.filter((entry) => "name" in entry);
   const known = new WeakMap<Resolution, readonly Permit[]>();
@@ -106,7 +106,7 @@ export function permissionsOf(allowlist: Allowlist): (sources: Sources) => Permi
  * Whether the permissions allow a connection to the address `to`. The result is the same as that of the nftables
  * rules. `service` is undefined for a protocol without ports.
  */
-export function permits({ networks, addresses }: Permissions, to: string, service: Service | undefined): boolean {
+export function permits({ networks, addresses }: Permissions, to: string, service: ProtocolPort | undefined): boolean {
   const hasPort = (port: number | undefined) =>
     port === undefined || (service?.protocol !== "SCTP" && port === service?.port);
   return (

@@ -20,7 +20,6 @@ import {
 } from "../../host/kernel/state.ts";
 import {
   accept,
-  decide,
   drop,
   type Element,
   goto,
@@ -29,6 +28,7 @@ import {
   match,
   type Rule,
   set,
+  verdictMap,
 } from "../../host/nftables/rules.ts";
 import { addressType } from "../../host/nftables/types.ts";
 import { errorRules, reject, rejectionChains, rejectionSets, rejectRetransmission } from "./rejection.ts";
@@ -53,7 +53,7 @@ export interface Permit {
 }
 
 /** The ports and source addresses of one container on this host's bridges. */
-export interface Sender {
+export interface AllowlistSender {
   /** Identifies the container on this host. The key is valid as part of an nftables chain name. */
   readonly key: string;
   readonly ports: readonly string[];
@@ -114,13 +114,13 @@ function elementOf(permit: Permit): Element {
 export function ownRules(key: string, lists: readonly Permissions[]): OwnRules {
   const nameAt = (index: number) => (index === 0 ? key : `${key}_${index}`);
   const checks = lists.map((permissions, index) =>
-    checkOf(nameAt(index), permissions, index + 1 < lists.length ? goto(nameAt(index + 1)) : accept),
+    buildCheck(nameAt(index), permissions, index + 1 < lists.length ? goto(nameAt(index + 1)) : accept),
   );
   return { chains: checks.map(({ chain }) => chain), sets: checks.flatMap(({ sets }) => sets) };
 }
 
 /** Builds the chain and the sets of one list. `key` prefixes their names, and `pass` is the verdict on an allowed packet. */
-function checkOf(key: string, { networks, addresses, unsettled = [] }: Permissions, pass: Rule[number]) {
+function buildCheck(key: string, { networks, addresses, unsettled = [] }: Permissions, pass: Rule[number]) {
   const nameOf = (family: IpFamily, hasPort: boolean) =>
     `${key}_${hasPort ? "ports" : "addresses"}${fields[family].version}`;
   const byFamily = Object.groupBy(addresses, ({ address }) => familyOf(address));
@@ -151,7 +151,7 @@ function checkOf(key: string, { networks, addresses, unsettled = [] }: Permissio
  * Builds the rules for all containers with an allowlist. If there are no such containers, the result has no chains,
  * so that a host that does not use allowlists pays nothing per packet.
  */
-export function allowlistTables(containers: readonly (Sender & OwnRules)[]): readonly TableSpec[] {
+export function allowlistTables(containers: readonly (AllowlistSender & OwnRules)[]): readonly TableSpec[] {
   const packets = sectionOf("inet", "allowlist");
   const frames = sectionOf("bridge", "allowlist");
   if (containers.length === 0) return [packets, frames].map((section) => ({ ...section, chains: [] }));
@@ -226,14 +226,14 @@ const packetChains: readonly ChainSpec[] = [
   },
   {
     name: "denied_reply",
-    rules: ipFamilies.map((family) => [decide(fields[family].client, set(`chains${fields[family].version}`))]),
+    rules: ipFamilies.map((family) => [verdictMap(fields[family].client, set(`chains${fields[family].version}`))]),
   },
   {
     name: "judged",
     rules: [
       [match("ct state", "==", ["established", "related"]), lacksLabel(deniedLabel), accept],
       ...linkMaintenance,
-      ...ipFamilies.map((family) => [decide(fields[family].source, set(`chains${fields[family].version}`))]),
+      ...ipFamilies.map((family) => [verdictMap(fields[family].source, set(`chains${fields[family].version}`))]),
       [refuse],
     ],
   },

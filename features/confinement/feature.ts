@@ -11,7 +11,7 @@ import { isNetworkName } from "../networks/network.ts";
 import { SharedValue } from "../shared-value.ts";
 import { announcements } from "../subnet-routes/announcement.ts";
 import { routeApprovals } from "../subnet-routes/approval.ts";
-import { gapsOf, type MeshFacts } from "./gaps.ts";
+import { type ConfinementFacts, confinementGaps } from "./gaps.ts";
 import { sharedNameWarnings } from "./shared-names.ts";
 
 /** Exists while the host runs with `--fast-path trusted=`. Only warnings depend on it. */
@@ -42,7 +42,7 @@ export function confinementFeature(deps: Deps): Feature {
     name: "confinement",
     warningKind: "names",
     begin: () => controller.start(),
-    handlers: { "GET /v1/confinement/gaps": () => gapsOf(factsOf(deps)) },
+    handlers: { "GET /v1/confinement/gaps": () => confinementGaps(factsOf(deps)) },
     warnings() {
       // Confined hosts, such as a fleet of robots, commonly run the same containers as each other.
       if (deps.confinement() !== undefined) return [];
@@ -53,7 +53,7 @@ export function confinementFeature(deps: Deps): Feature {
   };
 }
 
-function factsOf(deps: Deps): MeshFacts {
+function factsOf(deps: Deps): ConfinementFacts {
   const { hosts, invitations } = deps.members();
   const nameOf = (host: PeerKey) => deps.host(host)?.name ?? shortId(host);
   const isOwnOrVisible = (host: PeerKey) => host === deps.self || deps.confinement() === undefined;

@@ -1,14 +1,14 @@
 /** Which confined hosts each feature concerns. */
 import { expect, test } from "vitest";
-import { gapsOf, type MeshFacts } from "./gaps.ts";
+import { type ConfinementFacts, confinementGaps } from "./gaps.ts";
 
 const confined = [
   { name: "vps", networks: ["weave"] },
   { name: "friend", networks: ["shared"] },
 ];
-const plain: MeshFacts = { confined, isRouted: false, trusting: [], lanPorts: [], twoWayRoutes: [] };
+const plain: ConfinementFacts = { confined, isRouted: false, trusting: [], lanPorts: [], twoWayRoutes: [] };
 
-test.each<[Partial<MeshFacts>, string[][]]>([
+test.each<[Partial<ConfinementFacts>, string[][]]>([
   [{}, []],
   [{ isRouted: true }, [["vps"]]],
   [{ trusting: ["home"] }, [["vps", "friend"]]],
@@ -16,6 +16,6 @@ test.each<[Partial<MeshFacts>, string[][]]>([
   [{ lanPorts: [{ host: "friend", port: "eth1", network: "shared" }] }, [["vps"]]],
   [{ twoWayRoutes: [{ host: "home", cidr: "192.168.5.0/24" }] }, [["friend"]]],
 ])("%j weakens the confinement of %j", (features, hosts) => {
-  expect(gapsOf({ ...plain, ...features }).map((gap) => gap.hosts)).toEqual(hosts);
-  expect(gapsOf({ ...plain, ...features, confined: [] })).toEqual([]);
+  expect(confinementGaps({ ...plain, ...features }).map((gap) => gap.hosts)).toEqual(hosts);
+  expect(confinementGaps({ ...plain, ...features, confined: [] })).toEqual([]);
 });

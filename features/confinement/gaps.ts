@@ -3,7 +3,7 @@ import type { ConfinementGap } from "../../api/members.ts";
 import { defaultNetworkName } from "../networks/network.ts";
 
 /** Hosts and networks are given by name. */
-export interface MeshFacts {
+export interface ConfinementFacts {
   /** The confined members, and the invitations for such members. */
   readonly confined: readonly { readonly name: string; readonly networks: readonly string[] }[];
   readonly isRouted: boolean;
@@ -14,8 +14,14 @@ export interface MeshFacts {
   readonly twoWayRoutes: readonly { readonly host: string; readonly cidr: string }[];
 }
 
-export function gapsOf({ confined, isRouted, trusting, lanPorts, twoWayRoutes }: MeshFacts): readonly ConfinementGap[] {
-  const namesOf = (hosts: MeshFacts["confined"]) => hosts.map(({ name }) => name);
+export function confinementGaps({
+  confined,
+  isRouted,
+  trusting,
+  lanPorts,
+  twoWayRoutes,
+}: ConfinementFacts): readonly ConfinementGap[] {
+  const namesOf = (hosts: ConfinementFacts["confined"]) => hosts.map(({ name }) => name);
   const outside = (network: string) => namesOf(confined.filter(({ networks }) => !networks.includes(network)));
   const inside = (network: string) => namesOf(confined.filter(({ networks }) => networks.includes(network)));
   const gaps = [

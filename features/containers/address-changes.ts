@@ -5,7 +5,7 @@
 import { formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { abridged } from "../../base/lists.ts";
 import type { Millis } from "../../base/time.ts";
-import { type EndpointRow, idOf } from "./endpoint-row.ts";
+import { type EndpointRow, visibleContainerId } from "./endpoint-row.ts";
 
 export interface LastAddress {
   readonly network: number;
@@ -56,7 +56,9 @@ export function changeNoticesOf(
   const changes = rows.flatMap((row) => {
     const change = describeChange(row, lastOf(row), unixMs, defersStarts);
     if (change === undefined) return [];
-    const isOnSeveral = rows.some((other) => idOf(other) === idOf(row) && other.network !== row.network);
+    const isOnSeveral = rows.some(
+      (other) => visibleContainerId(other) === visibleContainerId(row) && other.network !== row.network,
+    );
     return isOnSeveral ? { ...change, what: `${change.what} on network ${networkName(row.network)}` } : change;
   });
   return Array.from(

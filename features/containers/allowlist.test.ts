@@ -1,7 +1,7 @@
 /** The label weave.egress as users write it, and as they mistype it. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { allowCommand, covers, formatEntry, parseAllowlist } from "./allowlist.ts";
+import { allowCommand, coversEntry, formatEntry, parseAllowlist } from "./allowlist.ts";
 import { settingsOf } from "./settings.ts";
 
 test.each([
@@ -84,5 +84,5 @@ test.each([
   ["host.docker.internal", "host.docker.internal:11434", true],
 ])("whether %s covers %s is %s", (wider, entry, expected) => {
   const [a, b] = parseAllowlist([wider, entry]);
-  expect(a && b && covers(a, b)).toBe(expected);
+  expect(a && b && coversEntry(a, b)).toBe(expected);
 });

@@ -79,7 +79,7 @@ export function formatEntry(entry: AllowlistEntry): string {
 }
 
 /** Whether `wider` allows everything that `entry` does, as far as their text shows. */
-export function covers(wider: AllowlistEntry, entry: AllowlistEntry): boolean {
+export function coversEntry(wider: AllowlistEntry, entry: AllowlistEntry): boolean {
   if (wider.port !== undefined && wider.port !== entry.port) return false;
   if ("network" in wider && "network" in entry) return IpSet.of([wider.network]).covers(entry.network);
   if (!("name" in wider && "name" in entry)) return false;
@@ -94,7 +94,7 @@ export function covers(wider: AllowlistEntry, entry: AllowlistEntry): boolean {
  * @param isQuery whether the flow is a DNS query, which an entry for the name allows whatever its port is
  */
 export function hasEntryFor(list: Allowlist, wanted: AllowlistEntry, isQuery: boolean): boolean {
-  return list.some((entry) => covers(entry, isQuery ? { ...wanted, port: entry.port } : wanted));
+  return list.some((entry) => coversEntry(entry, isQuery ? { ...wanted, port: entry.port } : wanted));
 }
 
 /** Returns the shell command that adds an entry to a list. For a list of the mesh, it must run on an admin. */

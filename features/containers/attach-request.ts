@@ -2,7 +2,7 @@
 
 import type { AttachRequest } from "../../api/containers.ts";
 import { apiError } from "../../api/error.ts";
-import { type Attachment, identityOf, isClosed } from "../../host/containers/attachment.ts";
+import { type Attachment, isClosed, sharedContainerId } from "../../host/containers/attachment.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import { hostError } from "../../host/error.ts";
 import type { Container } from "../../host/runtimes/container.ts";
@@ -12,11 +12,11 @@ import type { ContainerKernel } from "./container-kernel.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
 import type { Rows } from "./endpoint-table.ts";
 import { interfaceFor } from "./placement.ts";
-import type { Settings } from "./settings.ts";
+import type { ContainerSettings } from "./settings.ts";
 import { assertLabelsTakeEffect } from "./weave-labels.ts";
 
 /** Returns the settings that the request changes. @throws API_REQUEST_INVALID if it has one of weave's own labels */
-export function changesOf(request: AttachRequest): Settings {
+export function changesOf(request: AttachRequest): ContainerSettings {
   const { namespace, labels, names, services, routes, allowedAddresses } = request;
   assertLabelsTakeEffect(labels, "attach");
   return { namespace, labels, names, services, routes, allowed: allowedAddresses };
@@ -72,7 +72,8 @@ export async function interfaceToChange(
 
   // Refuse a container that shares the network namespace of another, attached container. The policies that select the
   // new container would not cover the existing interface, which is recorded for the other container.
-  const isOfAnother = (attachment: Attachment) => identityOf(attachment) !== identityOf({ containerId: container.id });
+  const isOfAnother = (attachment: Attachment) =>
+    sharedContainerId(attachment) !== sharedContainerId({ containerId: container.id });
   const isOfRuntime = (row: EndpointRow) => row.description?.fromLabels.labels !== undefined;
   const sharedRow = all.find(({ attachment }) => isOfAnother(attachment) && isOfRuntime(attachment))?.attachment;
   if (sharedRow !== undefined) {

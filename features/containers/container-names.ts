@@ -1,17 +1,17 @@
 /** Changes the containers' DNS names in the endpoint table and on disk. `features/dns` answers queries for them. */
 import { apiError } from "../../api/error.ts";
 import type { Container } from "../../host/runtimes/container.ts";
-import { checkedName, invalid, nameFor, nameOf, outsideName } from "./dns-name.ts";
-import { addressesOn, type EndpointRow, idOf, type RowName } from "./endpoint-row.ts";
+import { checkedName, invalid, nameFor, normalizeDnsName, outsideName } from "./dns-name.ts";
+import { addressesOn, type EndpointRow, type RowName, visibleContainerId } from "./endpoint-row.ts";
 import type { Rows } from "./endpoint-table.ts";
 import type { HostRecord } from "./host-record.ts";
 import type { ChangeNames } from "./life-cycle/requests.ts";
 import { hostsPrefix } from "./owners.ts";
 import { assertPublishable, entryOfGiven, mergeNames, type RecordEntry, servicesMax } from "./record-entry.ts";
-import type { Settings } from "./settings.ts";
+import type { ContainerSettings } from "./settings.ts";
 import type { StoredNames } from "./stored-names.ts";
 
-type NameSettings = Pick<Settings, "names" | "services">;
+type NameSettings = Pick<ContainerSettings, "names" | "services">;
 
 interface NamesDeps {
   readonly table: Rows;
@@ -54,7 +54,7 @@ export class ContainerNames {
    * that is in the mesh's domain. A plain process has no name in a runtime.
    */
   ofContainer({ name, hostname = "", runtime }: Container): readonly RowName[] {
-    const own = [nameOf(hostname) ?? ""].filter((whole) => whole.endsWith(`.${this.domain}`));
+    const own = [normalizeDnsName(hostname) ?? ""].filter((whole) => whole.endsWith(`.${this.domain}`));
     const names = [...(runtime === "process" ? [] : [nameFor(name, this.domain)]), ...own];
     return names.map((whole) => ({ name: whole, source: "runtime" }));
   }
@@ -92,11 +92,13 @@ export class ContainerNames {
   /** Returns the ids of the containers to which a user has given this name. O(containers on this host). */
   containersGiven(name: string): readonly string[] {
     const isGiven = (entry: RowName) => entry.name === name && entry.source === "user";
-    return [...new Set(this.#deps.table.all().flatMap((row) => (row.names.some(isGiven) ? idOf(row) : [])))];
+    return [
+      ...new Set(this.#deps.table.all().flatMap((row) => (row.names.some(isGiven) ? visibleContainerId(row) : []))),
+    ];
   }
 
   rowsOf(container: string): readonly EndpointRow[] {
-    return this.#deps.table.all().filter((row) => idOf(row) === container);
+    return this.#deps.table.all().filter((row) => visibleContainerId(row) === container);
   }
 
   /**

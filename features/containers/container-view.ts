@@ -6,12 +6,12 @@ import { isClosed } from "../../host/containers/attachment.ts";
 import { bridgeOf, defaultNetwork, networkOfBridge } from "../../host/devices/network-devices.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import type { Networks } from "../networks/host-networks.ts";
-import { type EndpointRow, idOf } from "./endpoint-row.ts";
+import { type EndpointRow, visibleContainerId } from "./endpoint-row.ts";
 import { exposedOwner, hostOwner, hostsPrefix } from "./owners.ts";
 
 export function viewOf(row: EndpointRow, networks: Pick<Networks, "find">): ContainerView {
   return {
-    id: idOf(row),
+    id: visibleContainerId(row),
     ...((row.description || row.pod) && { name: row.description?.name ?? row.name }),
     interface: row.inside?.name ?? row.interface,
     ...networkView(row.network, networks),

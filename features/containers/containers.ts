@@ -33,13 +33,13 @@ import { ContainerNames, withName } from "./container-names.ts";
 import { checkRoutes, destinationsOf, routesNeedDefaultNetwork } from "./container-routes.ts";
 import type { BridgedContainer, RuntimeAdapter } from "./container-spec.ts";
 import { viewOf, viewOfHeld } from "./container-view.ts";
-import { changeOfLabels, labelledIn, settingsIn } from "./descriptions.ts";
+import { changeOfLabels, effectiveSettings, labelledIn } from "./descriptions.ts";
 import { type EndpointRow, hasVeth, withNames } from "./endpoint-row.ts";
 import type { EndpointTable, Rows } from "./endpoint-table.ts";
 import { routingWarnings } from "./floating.ts";
 import type { HostAllowlists } from "./host-allowlists.ts";
 import type { HostRecord } from "./host-record.ts";
-import { HostRoutes } from "./host-routes.ts";
+import { ContainerRoutes } from "./host-routes.ts";
 import { effectHandlers } from "./life-cycle/handlers.ts";
 import type { ChangeNames, Joining } from "./life-cycle/requests.ts";
 import { LifeCycle } from "./life-cycle/shell.ts";
@@ -49,7 +49,7 @@ import { interfaceFor } from "./placement.ts";
 import type { ContainersPlatform } from "./platform.ts";
 import { displayName } from "./record-entry.ts";
 import { type FollowerHooks, RuntimeFollower } from "./runtime-follower.ts";
-import type { Settings } from "./settings.ts";
+import type { ContainerSettings } from "./settings.ts";
 import type { StoredContainers } from "./stored-containers.ts";
 import type { StoredNames } from "./stored-names.ts";
 import { VanishedContainers } from "./vanished.ts";
@@ -80,7 +80,7 @@ export class Containers implements Feature {
    * `Namespaces` is a separate feature, because it must begin after all features that declare state inside containers.
    */
   readonly namespaces: Namespaces;
-  readonly hostRoutes: HostRoutes;
+  readonly hostRoutes: ContainerRoutes;
   readonly names: ContainerNames;
   readonly stored: StoredContainers;
   readonly allowlists: HostAllowlists;
@@ -113,7 +113,7 @@ export class Containers implements Feature {
     this.names = new ContainerNames(domain, naming, deps.storedNames);
     this.#adoption = new Adoption(deps);
     this.namespaces = new Namespaces(table, containerKernel, (port) => this.lifeCycle.run({ kind: "configure", port }));
-    this.hostRoutes = new HostRoutes(deps.settings, this.namespaces);
+    this.hostRoutes = new ContainerRoutes(deps.settings, this.namespaces);
     this.namespaces.declare(allowlistGuards(containerKernel, deps.allowlists));
     deps.allowlists.revision.watch(() => this.namespaces.revisit());
     this.#arpRetries = new ArpRetries(deps, table, this.namespaces);
@@ -181,7 +181,7 @@ export class Containers implements Feature {
   }
 
   #hasIdleRoutes(row: EndpointRow): boolean {
-    if (!row.inside || !row.description || !settingsIn(row.description).routes?.length) return false;
+    if (!row.inside || !row.description || !effectiveSettings(row.description).routes?.length) return false;
     return this.#table.ofContainer(row).every(({ network }) => network !== defaultNetwork);
   }
 
@@ -206,7 +206,7 @@ export class Containers implements Feature {
   }
 
   /** Applies the settings of `weave attach` to an interface that a runtime created. @throws CONTAINER_UNKNOWN */
-  async #changeSettings({ hostInterface: port }: EndpointRow, container: Container, changes: Settings) {
+  async #changeSettings({ hostInterface: port }: EndpointRow, container: Container, changes: ContainerSettings) {
     // Docker's report of a container that has just started may still be on its way.
     if (!this.#table.get(port)?.inside) await this.#followers.get(container.runtime)?.refresh(container.id);
     // Force a rewrite of the state inside the container, so that the command also restores lost routes, such as those
@@ -223,7 +223,7 @@ export class Containers implements Feature {
     const { id, netns } = container;
     const changes = changesOf(request);
     const description = container.labels && (await this.stored.describe(container, changes));
-    const settings = description ? settingsIn(description) : changes;
+    const settings = description ? effectiveSettings(description) : changes;
     const networks = [network.number, ...this.#table.ofContainer({ containerId: id }).map((row) => row.network)];
     if (description?.fromLabels.routes?.length && settings.routes?.length && !networks.includes(defaultNetwork))
       throw routesNeedDefaultNetwork(container.name);
@@ -268,7 +268,7 @@ export class Containers implements Feature {
    * Returns the interface's DNS names after `weave attach`. Names from `--name` are added to the existing ones. Without
    * `--name`, the container gets its own name and the names in its labels.
    */
-  #namesFor(container: Container, { names: wanted }: AttachRequest, settings: Settings, port: string) {
+  #namesFor(container: Container, { names: wanted }: AttachRequest, settings: ContainerSettings, port: string) {
     const before = this.#table.get(port) ?? { names: [] };
     // A process or a namespace has no stored settings, so only its row remembers the services of an earlier attach.
     const services = settings.services ?? before.names.flatMap(({ name, isService }) => (isService ? name : []));

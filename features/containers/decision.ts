@@ -9,7 +9,7 @@ import { getOrCreate } from "../../base/maps.ts";
 import { isClosed } from "../../host/containers/attachment.ts";
 import { grantsNetwork, networksView } from "../../mesh/members/terms.ts";
 import { type ContainerInterface, type InterfaceFacts, interfaceFacts } from "../decision/interface-facts.ts";
-import { type Endpoint, type Host, type HostAddress, type Mesh, meshState } from "../decision/mesh.ts";
+import { type BridgeAddress, type MeshHost, type MeshInterface, type MeshModel, meshState } from "../decision/mesh.ts";
 import type { Contribution } from "../decision/model.ts";
 import type { Snapshot } from "../decision/snapshot.ts";
 import type { EndpointsView, FeatureContext } from "../feature.ts";
@@ -18,7 +18,7 @@ import { reportedLimit } from "../networks/limit-report.ts";
 import { defaultNetworkName } from "../networks/network.ts";
 import type { Containers } from "./containers.ts";
 import type { DirectoryEntry, DirectoryView } from "./directory.ts";
-import { type EndpointRow, idOf } from "./endpoint-row.ts";
+import { type EndpointRow, visibleContainerId } from "./endpoint-row.ts";
 import type { ContainersPlatform } from "./platform.ts";
 import { portModel } from "./port-decision.ts";
 import { type UnlistedFacts, unlistedFacts, unlistedOf } from "./unlisted-facts.ts";
@@ -45,7 +45,7 @@ interface Deps
   readonly containers: Pick<Containers, "hostRoutes" | "bridged">;
   readonly platform: Pick<ContainersPlatform, "readHostAddresses" | "listHostRoutes">;
   /** Returns how policies see the container of an entry. */
-  readonly identityOf: (entry: DirectoryEntry) => Endpoint["identity"];
+  readonly identityOf: (entry: DirectoryEntry) => MeshInterface["identity"];
 }
 
 export function containersContribution(deps: Deps): Contribution {
@@ -68,9 +68,9 @@ export function containersContribution(deps: Deps): Contribution {
 
 const prefixesIn = (texts: readonly string[]) => texts.flatMap((text) => parsePrefix(text) ?? []);
 
-const endpointsByEntry = new WeakMap<DirectoryEntry, Endpoint>();
+const endpointsByEntry = new WeakMap<DirectoryEntry, MeshInterface>();
 
-function readMesh(deps: Deps, snapshot: Snapshot): Mesh {
+function readMesh(deps: Deps, snapshot: Snapshot): MeshModel {
   const { range, isRouted } = deps.settings();
   const { ipv6Prefix, addressOwners } = deps.ipam();
   const hosts = readHosts(deps);
@@ -103,12 +103,12 @@ function readMesh(deps: Deps, snapshot: Snapshot): Mesh {
 }
 
 interface Holders {
-  readonly endpoints: readonly Endpoint[];
-  readonly hostAddresses: readonly HostAddress[];
+  readonly endpoints: readonly MeshInterface[];
+  readonly hostAddresses: readonly BridgeAddress[];
 }
 
 /** Any host can claim a floating address or one outside the range, so the claims of confined hosts come last. */
-function confinedLast(entries: readonly DirectoryEntry[], hosts: Mesh["hosts"]): readonly DirectoryEntry[] {
+function confinedLast(entries: readonly DirectoryEntry[], hosts: MeshModel["hosts"]): readonly DirectoryEntry[] {
   const rank = ({ host }: DirectoryEntry) => (hosts.get(host)?.networks === undefined ? 0 : 1);
   return entries.toSorted((a, b) => rank(a) - rank(b));
 }
@@ -131,7 +131,7 @@ function holdersIn(entries: readonly DirectoryEntry[], ipv6Prefix: Uint8Array | 
 function indexesOf(holders: readonly Holders[]) {
   const endpoints = holders.flatMap((own) => own.endpoints);
   const held = holders.flatMap((own) => own.hostAddresses);
-  const byAddress = new Map<string, Endpoint[]>();
+  const byAddress = new Map<string, MeshInterface[]>();
   for (const field of ["addresses", "floating"] as const)
     for (const endpoint of endpoints)
       for (const address of endpoint[field] ?? []) getOrCreate(byAddress, address, () => []).push(endpoint);
@@ -155,7 +155,7 @@ function withIpv6(text: string, ipv6Prefix: Uint8Array | undefined): readonly st
   return [text, ipOf(ipv6Of(ipv6Prefix, { address, prefixLength: 32 }))];
 }
 
-function readHosts(deps: Deps): ReadonlyMap<PeerKey, Host> {
+function readHosts(deps: Deps): ReadonlyMap<PeerKey, MeshHost> {
   const { self, present, clusterOf, hasNodeRole } = deps;
   const peers = deps.peers();
   const hosts = deps.members().hosts.filter(({ state }) => state !== "ejected");
@@ -176,7 +176,7 @@ function readHosts(deps: Deps): ReadonlyMap<PeerKey, Host> {
   );
 }
 
-function endpointOf(entry: DirectoryEntry, { identityOf }: Deps): Endpoint {
+function endpointOf(entry: DirectoryEntry, { identityOf }: Deps): MeshInterface {
   const { host, id, name = id, network, priority, floating, cluster, isPod, resolvers, ownNetworks } = entry;
   const addresses = [...entry.addresses, ...entry.outside];
   return {
@@ -200,13 +200,13 @@ function readInterfaces({ endpoints, containers }: Deps): InterfaceFacts["contai
   return endpoints.all().map((row) => ({
     ...containerInterfaceOf(row),
     routes: prefixesIn(containers.hostRoutes.firstRoutesOf(row)),
-    ownAddresses: bridged.get(idOf(row)) ?? [],
+    ownAddresses: bridged.get(visibleContainerId(row)) ?? [],
   }));
 }
 
 function containerInterfaceOf(row: EndpointRow): Omit<ContainerInterface, "routes" | "ownAddresses"> {
   return {
-    id: idOf(row),
+    id: visibleContainerId(row),
     network: row.network,
     addresses: prefixesIn([...row.addresses.map(formatCidr), ...row.ipv6]),
     allowed: row.allowed ?? [],

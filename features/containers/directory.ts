@@ -20,7 +20,14 @@ import { areSameItems } from "../../base/lists.ts";
 import { grantsNetwork } from "../../mesh/members/terms.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { HostRecord } from "./host-record.ts";
-import { itemsOf, itemsOfHostMax, type RecordEntry, recordPages, surplusInterfaces, textOf } from "./record-entry.ts";
+import {
+  entryJson,
+  itemsOf,
+  itemsOfHostMax,
+  type RecordEntry,
+  recordPages,
+  surplusInterfaces,
+} from "./record-entry.ts";
 
 export interface DirectoryEntry extends RecordEntry {
   /** The host that signed the entry. */
@@ -187,7 +194,7 @@ export class Directory {
     const after = new Map<string, DirectoryEntry>();
     const change = { host, added: [] as DirectoryEntry[], removed: [] as DirectoryEntry[] };
     for (const signed of this.#signedBy(host)) {
-      const text = textOf(signed);
+      const text = entryJson(signed);
       if (after.has(text)) continue;
       const known = before.get(text);
       const checked = known !== undefined && !checksAll ? known : this.#check(host, signed);

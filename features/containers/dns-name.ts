@@ -20,7 +20,7 @@ const service = /^_[a-z0-9-]{1,62}\._(?:tcp|udp|sctp)$/;
 const nameLengthMax = 253;
 
 /** Returns the text in lower case and without a trailing dot, or undefined if it is not a valid DNS name. */
-export function nameOf(text: string): string | undefined {
+export function normalizeDnsName(text: string): string | undefined {
   if (text.length > nameLengthMax + 1) return undefined;
   const name = text.toLowerCase().replace(/\.$/, "");
   return name.length <= nameLengthMax && hostName.test(name) ? name : undefined;
@@ -32,7 +32,7 @@ export function nameOf(text: string): string | undefined {
  */
 export function nameFor(container: string, domain: string): string {
   const isWhole = container.toLowerCase().endsWith(`.${domain}`);
-  const name = nameOf(isWhole ? container : `${container}.${domain}`);
+  const name = normalizeDnsName(isWhole ? container : `${container}.${domain}`);
   if (name !== undefined) return name;
   const hash = hashOf(container).toString(16).padStart(8, "0");
   const kept = container
@@ -55,7 +55,7 @@ export function nameOfHost(host: string, domain: string): string {
  * undefined.
  */
 export function outsideName(text: string, domain: string): string | undefined {
-  const name = nameOf(text);
+  const name = normalizeDnsName(text);
   return name?.includes(".") && !name.startsWith("*") && !`.${name}`.endsWith(`.${domain}`) ? name : undefined;
 }
 
@@ -68,7 +68,7 @@ export function isService(text: string): boolean {
  * @throws NAME_INVALID
  */
 export function checkedName(text: string, domain: string): string {
-  const name = nameOf(text);
+  const name = normalizeDnsName(text);
   if (text === "*" || name === `*.${domain}`)
     throw invalid(text, "it would answer for every name, also outside the mesh. Use a name below one of yours: *.apps");
   if (name === undefined)

@@ -6,7 +6,7 @@ import { linkLocalOfMac } from "../../base/ipv6.ts";
 import { type Attachment, isClosed, startsClosed, TrackedAttachmentSchema } from "../../host/containers/attachment.ts";
 import { networkStacks } from "../../host/runtimes/runtime-container.ts";
 import { parseAllowedAddress } from "../../host/spoofing/allowed-address.ts";
-import type { Description } from "./descriptions.ts";
+import type { ContainerDescription } from "./descriptions.ts";
 import { checkedAddress } from "./dns-name.ts";
 import { detailsBytesMax, jsonBytesOf, SharedDetails } from "./shared-labels.ts";
 
@@ -24,7 +24,7 @@ const FactsSchema = v.object({
    * The container's settings, from its runtime and from `weave attach`. This copy takes precedence over the one in the
    * store, which a restore of a backup may have replaced.
    */
-  description: v.optional(v.custom<Description>((value) => v.is(v.object({ id: v.string() }), value))),
+  description: v.optional(v.custom<ContainerDescription>((value) => v.is(v.object({ id: v.string() }), value))),
   /** The namespace and labels by which policies select the container. Undefined if no policy can select it. */
   labelled: v.optional(LabelledSchema),
   /** The container's health check fails, or has not passed yet. */
@@ -98,7 +98,7 @@ export const RowSchema = v.object({
   shared: v.optional(SharedDetails),
 });
 
-export function factsOf({ name, description, labelled, isUnhealthy, isStopping }: ContainerFacts): ContainerFacts {
+export function rowFacts({ name, description, labelled, isUnhealthy, isStopping }: ContainerFacts): ContainerFacts {
   return { name, description, labelled, isUnhealthy, isStopping };
 }
 
@@ -106,7 +106,7 @@ export function factsOf({ name, description, labelled, isUnhealthy, isStopping }
  * Returns the container's id as users see it. In Docker's rows that id differs from `containerId`, which weave makes
  * up because Docker asks for an interface before it names the container.
  */
-export function idOf({ description, containerId }: EndpointRow): string {
+export function visibleContainerId({ description, containerId }: EndpointRow): string {
   return description?.id ?? containerId;
 }
 
@@ -118,7 +118,7 @@ export function sharesLabels({ description }: Pick<EndpointRow, "description">):
 /** Returns the details of a running container that shares its labels, unless they are unknown or exceed their limit. */
 export function sharedDetailsIn(row: EndpointRow): SharedDetails | undefined {
   const { shared } = row;
-  if (!sharesLabels(row) || !row.inside || isClosed(row) || shared?.id !== idOf(row)) return undefined;
+  if (!sharesLabels(row) || !row.inside || isClosed(row) || shared?.id !== visibleContainerId(row)) return undefined;
   return jsonBytesOf(shared) <= detailsBytesMax ? shared : undefined;
 }
 

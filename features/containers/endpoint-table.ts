@@ -3,7 +3,7 @@
  * the endpoint machine writes it (life-cycle/steps.ts). Readers get immutable rows and a notice of each change.
  */
 import { isDeepStrictEqual } from "node:util";
-import { identityOf } from "../../host/containers/attachment.ts";
+import { sharedContainerId } from "../../host/containers/attachment.ts";
 import { readRows, removeRow, writeRow } from "../../host/containers/endpoint-files.ts";
 import type { EndpointChange, EndpointsView } from "../feature.ts";
 import { asStored, type EndpointRow, RowSchema } from "./endpoint-row.ts";
@@ -14,7 +14,7 @@ export interface Rows extends EndpointsView<EndpointRow> {
    * Returns all rows of a container, whichever runtime made them. The first call after a change costs O(rows), later
    * calls O(1).
    */
-  ofContainer(container: Parameters<typeof identityOf>[0]): readonly EndpointRow[];
+  ofContainer(container: Parameters<typeof sharedContainerId>[0]): readonly EndpointRow[];
 }
 
 /** The files in which the rows survive a restart of the router. */
@@ -62,10 +62,10 @@ export class EndpointTable implements Rows {
     return this.#rows.get(port);
   }
 
-  ofContainer(container: Parameters<typeof identityOf>[0]): readonly EndpointRow[] {
+  ofContainer(container: Parameters<typeof sharedContainerId>[0]): readonly EndpointRow[] {
     const all = this.all();
-    if (this.#index?.of !== all) this.#index = { of: all, byContainer: Map.groupBy(all, identityOf) };
-    return this.#index.byContainer.get(identityOf(container)) ?? [];
+    if (this.#index?.of !== all) this.#index = { of: all, byContainer: Map.groupBy(all, sharedContainerId) };
+    return this.#index.byContainer.get(sharedContainerId(container)) ?? [];
   }
 
   watch(changed: (change: EndpointChange<EndpointRow>) => void): void {

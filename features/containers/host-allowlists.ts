@@ -8,7 +8,7 @@ import type { FeatureContext } from "../feature.ts";
 import { defaultNetworkName, numberOf } from "../networks/network.ts";
 import { type Allowlist, type AppliedAllowlist, allowlistInLabel } from "./allowlist.ts";
 import type { FollowedRuntime } from "./container-spec.ts";
-import type { Description } from "./descriptions.ts";
+import type { ContainerDescription } from "./descriptions.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
 import type { Rows } from "./endpoint-table.ts";
 import type { StoredContainers } from "./stored-containers.ts";
@@ -90,7 +90,7 @@ export class HostAllowlists {
   }
 
   /** Returns the container's own list. It has one only if it has the label. */
-  ofContainer(description: Description | undefined): EditableAllowlist | undefined {
+  ofContainer(description: ContainerDescription | undefined): EditableAllowlist | undefined {
     const initial = description?.fromLabels.allowlist;
     if (description === undefined || initial === undefined) return undefined;
     const key = containersPrefix + description.id;

@@ -22,17 +22,17 @@ import { exposedOwner, gatewayOwner, hostOwner, hostsPrefix } from "./owners.ts"
 import {
   type Annotations,
   addressesOfContainerMax,
-  entriesOf,
+  entryJson,
+  entryRefusal,
   fittingPartOf,
   itemsOf,
   itemsOfHostMax,
   pagesMin,
-  pagesOf,
+  paginateEntries,
   type RecordEntry,
+  recordEntriesOf,
   recordPages,
-  refusalOf,
   surplusInterfaces,
-  textOf,
 } from "./record-entry.ts";
 import { publicLabelsOf } from "./shared-labels.ts";
 import type { StoredNames } from "./stored-names.ts";
@@ -213,7 +213,10 @@ export class HostRecord {
     const { range, ipv6Prefix } = this.#deps.ipam();
     const isDerived = (mac: string) => (range && ipv6Prefix && addressOfMac(ipv6Prefix, range, mac)) !== undefined;
     const changed = put
-      .map((row) => [row.hostInterface, entriesOf(row, isDerived, this.#annotations.get(row.hostInterface))] as const)
+      .map(
+        (row) =>
+          [row.hostInterface, recordEntriesOf(row, isDerived, this.#annotations.get(row.hostInterface))] as const,
+      )
       .filter(([port, entries]) => !haveSameTexts(entries, this.#ofRow.get(port) ?? []));
     for (const [port, entries] of changed) this.#ofRow.set(port, entries);
     return removed.length + changed.length > 0;
@@ -228,7 +231,7 @@ export class HostRecord {
 
   /** @throws the first error of `SharingDeps.share`, after it has tried all pages */
   async #publishPages(): Promise<void> {
-    const pages = pagesOf(this.#shared().flatMap((entry) => fittingPartOf(entry) ?? []));
+    const pages = paginateEntries(this.#shared().flatMap((entry) => fittingPartOf(entry) ?? []));
     // Publish the highest page numbers first and withdrawn pages last, so that an entry that moves is in its new page
     // before it leaves the old one. If the new page is refused, as on a full disk, the old page stays.
     const numbers = new Set([...[...pages.keys()].sort((a, b) => b - a), ...this.#published.keys()]);
@@ -240,7 +243,7 @@ export class HostRecord {
     const failures: Failure[] = [];
     const attempts: Promise<unknown>[] = [];
     for (const { number, page } of changed) {
-      const isLastCopy = (entry: RecordEntry) => this.#published.get(number)?.includes(textOf(entry));
+      const isLastCopy = (entry: RecordEntry) => this.#published.get(number)?.includes(entryJson(entry));
       const moving = failures.find((failure) => failure.page.some(isLastCopy));
       if (moving !== undefined) failures.push({ ...moving, page });
       else attempts.push(this.#publishPage(number, page).catch((error: Error) => failures.push({ error, page })));
@@ -289,7 +292,7 @@ const refusals = new WeakMap<RecordEntry, readonly string[]>();
 function exceededLimitsOf(entries: readonly RecordEntry[]): readonly string[] {
   const reasons = entries.flatMap((entry) =>
     getOrCreate(refusals, entry, () => {
-      const refusal = refusalOf(entry);
+      const refusal = entryRefusal(entry);
       return refusal === undefined ? [] : [refusal.message];
     }),
   );
@@ -307,11 +310,11 @@ function exceededLimitsOf(entries: readonly RecordEntry[]): readonly string[] {
 
 /** Returns the page as JSON, or the empty string if it is to be withdrawn. */
 function textOfPage(page: readonly RecordEntry[]): string {
-  return page.length === 0 ? "" : `[${page.map(textOf).join()}]`;
+  return page.length === 0 ? "" : `[${page.map(entryJson).join()}]`;
 }
 
 function haveSameTexts(first: readonly RecordEntry[], second: readonly RecordEntry[]): boolean {
-  return areSameItems(first.map(textOf), second.map(textOf));
+  return areSameItems(first.map(entryJson), second.map(entryJson));
 }
 
 /** Returns the record's entries for the host's own addresses on its bridges. */

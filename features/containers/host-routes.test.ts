@@ -8,7 +8,7 @@ import { mainTable, ownProtocol } from "../../host/netlink/route.ts";
 import { systemClock } from "../../host/system/clock.ts";
 import { Veths } from "../../test/simulation/features/veths.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
-import { HostRoutes } from "./host-routes.ts";
+import { ContainerRoutes } from "./host-routes.ts";
 import { Namespaces } from "./namespaces.ts";
 import { a, lifeCycleOver, MemoryMesh, rowOf } from "./testing/memory-mesh.ts";
 
@@ -35,7 +35,7 @@ function launch(present: readonly string[] = [], more: Partial<EndpointRow> = {}
   const lifeCycle: ReturnType<typeof lifeCycleOver> = lifeCycleOver(table, {
     configure: ([port]) => namespaces.reconcile(port),
   });
-  const routes = new HostRoutes(() => ({ range, defaultSubnet: range, isRouted: false }), namespaces);
+  const routes = new ContainerRoutes(() => ({ range, defaultSubnet: range, isRouted: false }), namespaces);
   namespaces.begin();
   const later = async () => {
     await vi.advanceTimersByTimeAsync(3_000);

@@ -13,7 +13,7 @@ import type { KernelState, RouteClaim, RoutingState } from "../../host/kernel/st
 import { mainTable, ownProtocol, type Route } from "../../host/netlink/route.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
-import { type Entered, interfaceOf, type NamespaceOwner, type Namespaces } from "./namespaces.ts";
+import { containerInterfaceOf, type Entered, type NamespaceOwner, type Namespaces } from "./namespaces.ts";
 
 interface Plan {
   readonly ports: readonly { readonly port: string; readonly isInside: boolean; readonly routes: readonly string[] }[];
@@ -37,7 +37,7 @@ const pinningRules = [
   { priority: 32_701, table: pinnedTable },
 ];
 
-export class HostRoutes implements NamespaceOwner<Plan> {
+export class ContainerRoutes implements NamespaceOwner<Plan> {
   readonly name = "the routes to the host";
   readonly #settings: FeatureContext["settings"];
   readonly #changed: () => Promise<unknown>;
@@ -85,8 +85,8 @@ export class HostRoutes implements NamespaceOwner<Plan> {
   }
 
   states(plan: Plan | undefined, entered: Entered): readonly KernelState[] {
-    // `interfaceOf` throws if an interface that needs routes is down.
-    for (const { port, isInside } of plan?.ports ?? []) if (isInside) interfaceOf(entered, port);
+    // `containerInterfaceOf` throws if an interface that needs routes is down.
+    for (const { port, isInside } of plan?.ports ?? []) if (isInside) containerInterfaceOf(entered, port);
     // Skip an interface until Docker has reported its container. Docker is still adding routes then, and fails if one
     // of them exists.
     const links = [...entered.interfaces.values()].filter(

@@ -13,7 +13,7 @@ import type { Millis } from "../../base/time.ts";
 import type { EndpointsView, Feature, FeatureContext } from "../feature.ts";
 import { egressLabel } from "./allowlist.ts";
 import type { FollowedRuntime } from "./container-spec.ts";
-import { type EndpointRow, idOf, sharesLabels } from "./endpoint-row.ts";
+import { type EndpointRow, sharesLabels, visibleContainerId } from "./endpoint-row.ts";
 import type { HostAllowlists } from "./host-allowlists.ts";
 import { bypassWarnings, type ExaminedContainer, unenforcedReason, unknownNetworkReason } from "./label-gaps.ts";
 import { shareLabel, unsharedWarning } from "./shared-labels.ts";
@@ -130,7 +130,7 @@ export class LabelWarnings implements Feature {
   inspected(runtime: FollowedRuntime, container: ExaminedContainer): void {
     if (!container.isRunning) return;
     const { id, name } = container;
-    const rowsOf: RowsOf = (wanted) => this.#deps.endpoints.all().filter((row) => idOf(row) === wanted);
+    const rowsOf: RowsOf = (wanted) => this.#deps.endpoints.all().filter((row) => visibleContainerId(row) === wanted);
     const reason = this.#reasonOf(runtime, container, rowsOf);
     if (reason !== undefined) this.#recordOnce({ id, name, kind: "container", reason });
     this.#log(id, this.#bypassesOf(runtime, container, rowsOf));
@@ -176,7 +176,7 @@ export class LabelWarnings implements Feature {
   }
 
   #rowsById(): RowsOf {
-    const rows = Map.groupBy(this.#deps.endpoints.all(), idOf);
+    const rows = Map.groupBy(this.#deps.endpoints.all(), visibleContainerId);
     return (id) => rows.get(id) ?? [];
   }
 

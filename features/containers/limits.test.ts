@@ -9,10 +9,10 @@ import { HostRecord } from "./host-record.ts";
 import {
   type Annotations,
   assertPublishable,
-  entriesOf,
   itemsMax,
   itemsOfHostMax,
   type RecordEntry,
+  recordEntriesOf,
   recordPages,
 } from "./record-entry.ts";
 import { a, b, MemoryMesh, rowOf } from "./testing/memory-mesh.ts";
@@ -27,7 +27,8 @@ const labelsOf = (count: number, keyAt = (at: number) => `k${at}`) => ({
   labels: Object.fromEntries(many(count, (at) => [keyAt(at), "websecure"])),
 });
 const proxy = (more: Partial<EndpointRow>) => rowOf("proxy", "10.32.0.1", { labelled: labelsOf(1), ...more });
-const entryOf = (more: Partial<EndpointRow> & Annotations) => entriesOf(proxy(more), undefined, more)[0] as RecordEntry;
+const entryOf = (more: Partial<EndpointRow> & Annotations) =>
+  recordEntriesOf(proxy(more), undefined, more)[0] as RecordEntry;
 const asRead = (entry: RecordEntry) => recordPages.read(recordPages.write([entry]))?.[0];
 
 function twoHosts() {
@@ -51,7 +52,7 @@ test("other hosts learn all of a proxy on three networks, with 500 aliases, 500 
       names,
       labelled,
     });
-    entriesOf(row, undefined, { returnRoutes }).forEach(assertPublishable);
+    recordEntriesOf(row, undefined, { returnRoutes }).forEach(assertPublishable);
     home.table.put(row);
     home.record.annotate(row.hostInterface, { returnRoutes });
     await home.put(row);

@@ -18,7 +18,7 @@ import type { EndpointChange, Feature } from "../feature.ts";
 import type { ContainerKernel, Namespace } from "./container-kernel.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
 import type { Rows } from "./endpoint-table.ts";
-import type { Outcome } from "./life-cycle/effects.ts";
+import type { JobOutcome } from "./life-cycle/effects.ts";
 
 /** A feature's part of the state in each container's namespace. */
 export interface NamespaceOwner<Plan = unknown> {
@@ -161,7 +161,7 @@ export class Namespaces implements Feature {
    * Writes the outdated state of all features into the port's namespace. Call it in the container's queue.
    * @throws HOST_NETLINK_REFUSED if a required state (`isRequiredBy`) cannot be written
    */
-  async reconcile(port: string): Promise<Outcome> {
+  async reconcile(port: string): Promise<JobOutcome> {
     const row = this.#rows.get(port);
     const group = row === undefined || this.#state === "closed" ? [] : this.#sharingWith(row);
     const outdated = this.#owners.filter((owner) => this.#isOutdated(owner, group));
@@ -343,7 +343,7 @@ export class Namespaces implements Feature {
 }
 
 /** Returns the container's interface that belongs to a port. @throws if the interface is down or missing */
-export function interfaceOf({ interfaces }: Entered, port: string): InterfaceIn<EndpointRow> {
+export function containerInterfaceOf({ interfaces }: Entered, port: string): InterfaceIn<EndpointRow> {
   const found = interfaces.get(port);
   if (found === undefined)
     throw new Error("an interface of weave is down there. Bring the interface up, or restart the container");

@@ -14,7 +14,7 @@ import type { Containers } from "./containers.ts";
 import type { Gateways } from "./dual-address.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
 
-export type Overlay = Readonly<ReturnType<typeof overlayOfRouter>>;
+export type ContainerOverlay = Readonly<ReturnType<typeof overlayOfRouter>>;
 
 interface OverlayParts extends FeatureContext {
   readonly containers: Containers;

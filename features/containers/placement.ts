@@ -3,12 +3,12 @@ import type { AddressRequest } from "../../api/address-notation.ts";
 import { apiError } from "../../api/error.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
-import { type AttachRequest, containerInterface } from "../../host/containers/attach.ts";
+import { containerInterface, type InterfaceRequest } from "../../host/containers/attach.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
-import { covers, rangeOf } from "../../ipam-crdt/range.ts";
+import { covers, rangeOfCidr } from "../../ipam-crdt/range.ts";
 import type { Network } from "../networks/network.ts";
 
 /**
@@ -32,8 +32,9 @@ export function requestIn({ number, subnet }: Network, requested: AddressRequest
 export function assertOutsideOthers(own: Network, requested: AddressRequest, separate: readonly Network[]): void {
   if (requested.kind === "default") return;
   const asked = requested.kind === "exact" ? { ...requested.address, prefixLength: 32 } : requested.subnet;
-  const covering = separate.find(({ subnet }) => covers(rangeOf(subnet), rangeOf(asked)));
-  if (covering === undefined || (covers(rangeOf(own.subnet), rangeOf(asked)) && own.number !== defaultNetwork)) return;
+  const covering = separate.find(({ subnet }) => covers(rangeOfCidr(subnet), rangeOfCidr(asked)));
+  if (covering === undefined || (covers(rangeOfCidr(own.subnet), rangeOfCidr(asked)) && own.number !== defaultNetwork))
+    return;
   const text = `${formatCidr(asked)} belongs to network ${covering.name}. Use --network ${covering.name}, or an address outside ${formatCidr(covering.subnet)}`;
   throw apiError("NETWORK_REFUSED", text, { network: covering.name });
 }
@@ -53,7 +54,7 @@ export function placeOf(
   { mode, range, ipv6Prefix }: IpamStatus,
   addresses: readonly Cidr[],
   ipv6: readonly string[] | undefined,
-): Pick<AttachRequest, "addresses" | "ipv6" | "gateway"> {
+): Pick<InterfaceRequest, "addresses" | "ipv6" | "gateway"> {
   if (mode !== "routed" || range === undefined) return { addresses, ipv6: ipv6 ?? ipv6For(ipv6Prefix, addresses) };
   const own = addresses.map(({ address }) => ({ address, prefixLength: 32 }));
   return { addresses: own, ipv6: [], gateway: { address: linkLocalAddress, range } };

@@ -9,7 +9,7 @@ import { netnsIdentity, netnsIdentityIfAny, ownNetnsIdentity } from "../../host/
  * router to the same namespace. Otherwise it returns the runtime's path.
  * @throws HOST_NAMESPACE_INVALID, HOST_CONTAINER_IN_HOST_NETWORK
  */
-export async function namespaceOf(
+export async function resolveNetnsPath(
   call: Pick<CniRequest, "netns" | "namespace" | "namespaceIdentity">,
 ): Promise<string> {
   const { netns, namespace, namespaceIdentity } = call;

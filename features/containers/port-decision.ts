@@ -4,8 +4,8 @@ import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { vxlanPortOf } from "../../host/devices/network-devices.ts";
 import { dnsPort } from "../../host/filter/dns-ports.ts";
 import { isAllowed } from "../../host/spoofing/allowed-address.ts";
-import { type Hop, isFromRuntimeBridge, networkAt, type Side } from "../decision/connection.ts";
-import { interfaceFacts, interfaceOf } from "../decision/interface-facts.ts";
+import { type Hop, isFromRuntimeBridge, networkAtSide, type Side } from "../decision/connection.ts";
+import { interfaceFacts, interfaceFactsOf } from "../decision/interface-facts.ts";
 import { meshState } from "../decision/mesh.ts";
 import { type Denial, denied, type Model, missingFacts, type Stop } from "../decision/model.ts";
 import type { Snapshot } from "../decision/snapshot.ts";
@@ -31,7 +31,7 @@ export const portModel: Model = {
 
 /** A host publishes a container only once its port is open, so missing facts mean an open port. */
 function closedPort(snapshot: Snapshot, { host }: Hop, side: Side): Denial | undefined {
-  if (!("endpoint" in side) || !interfaceOf(snapshot, side.endpoint)?.isClosed) return undefined;
+  if (!("endpoint" in side) || !interfaceFactsOf(snapshot, side.endpoint)?.isClosed) return undefined;
   const sentence = `${side.endpoint.name} is cut off until its runtime has reported its labels`;
   return denied("labels_unknown", host, sentence, `If that lasts, run weave status on ${host.name}`);
 }
@@ -48,7 +48,7 @@ function foreignSource(snapshot: Snapshot, { host, entry, original: { source } }
   const { endpoint } = entry;
   const own = [...endpoint.addresses, ...(endpoint.floating ?? [])];
   if (endpoint.isRecorded || (entry.kind === "container" && own.includes(source))) return undefined;
-  const facts = interfaceOf(snapshot, endpoint);
+  const facts = interfaceFactsOf(snapshot, endpoint);
   if (facts === undefined) return missingFacts(host, `the addresses that ${endpoint.name} may use`);
   if (isAllowed(entry.kind === "egress" ? facts.egressAddresses : facts.allowed, source)) return undefined;
   const remedy =
@@ -62,7 +62,7 @@ function foreignSource(snapshot: Snapshot, { host, entry, original: { source } }
 function dhcpReply(snapshot: Snapshot, { host, entry, original }: Hop): Stop | undefined {
   const { protocol, port, destination } = original;
   if (!("endpoint" in entry) || protocol !== "udp" || port !== dhcpClientPorts[familyOf(destination)]) return undefined;
-  const facts = interfaceOf(snapshot, entry.endpoint);
+  const facts = interfaceFactsOf(snapshot, entry.endpoint);
   if (facts === undefined) return missingFacts(host, `the addresses that ${entry.endpoint.name} may use`);
   const networks = entry.kind === "container" ? facts.allowed.filter((text) => text.includes("/")) : [];
   if (isAllowed(networks, destination)) return undefined;
@@ -72,7 +72,7 @@ function dhcpReply(snapshot: Snapshot, { host, entry, original }: Hop): Stop | u
 function localDestination(hop: Hop): Denial | undefined {
   const { host, entry, original } = hop;
   const { destination, protocol, port } = original;
-  if (networkAt(entry) !== undefined && isLoopback(destination))
+  if (networkAtSide(entry) !== undefined && isLoopback(destination))
     return denied("local_only", host, `the mesh cannot reach the loopback addresses of ${host.name}`);
   if (destination !== linkLocalAddress || entry.kind === "host") return undefined;
   const isQuery = (protocol === "tcp" || protocol === "udp") && port === dnsPort;
@@ -88,8 +88,8 @@ function routersPort(snapshot: Snapshot, hop: Hop): Denial | undefined {
   const isVxlan = protocol === "udp" && port === vxlanPortOf(controlPort);
   const isOfRouters =
     isVxlan || (["tcp", "udp"].includes(protocol) && [controlPort, vxlanPortOf(controlPort)].includes(port ?? 0));
-  const leavesBridge = networkAt(entry) !== undefined && networkAt(entry) !== networkAt(exit);
-  const isTunnelInTunnel = entry.kind === "host" && networkAt(exit) !== undefined;
+  const leavesBridge = networkAtSide(entry) !== undefined && networkAtSide(entry) !== networkAtSide(exit);
+  const isTunnelInTunnel = entry.kind === "host" && networkAtSide(exit) !== undefined;
   const isMasqueraded = isFromRuntimeBridge(hop) && exit.kind === "outside";
   if (!((isOfRouters && leavesBridge) || (isVxlan && (isTunnelInTunnel || isMasqueraded)))) return undefined;
   return denied("loop", host, `port ${port} is reserved for weave's routers`, "Use another port");

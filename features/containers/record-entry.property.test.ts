@@ -2,7 +2,7 @@
 
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { nameFor, nameOf } from "./dns-name.ts";
+import { nameFor, normalizeDnsName } from "./dns-name.ts";
 import { addressesMax, type RecordEntry, recordPages, servicesMax } from "./record-entry.ts";
 
 const bytesOf = (value: unknown) => Buffer.from(JSON.stringify(value) ?? "");
@@ -55,9 +55,9 @@ test("an entry that cannot be read costs only itself, and a name only itself", (
 
 test("names are as DNS has them", () => {
   const valid = ["DB.Weave.internal.", "*.a.w", "_x.w", "a_b"];
-  expect(valid.map(nameOf)).toEqual(["db.weave.internal", "*.a.w", "_x.w", "a_b"]);
+  expect(valid.map(normalizeDnsName)).toEqual(["db.weave.internal", "*.a.w", "_x.w", "a_b"]);
   const wrong = ["", ".", "a..b", "-a", "a-", "a b", "a.*.b", "é", "x".repeat(64), "a.".repeat(130)];
-  expect(wrong.map(nameOf)).toEqual(wrong.map(() => undefined));
+  expect(wrong.map(normalizeDnsName)).toEqual(wrong.map(() => undefined));
 });
 
 test("a container has a valid name however it is called, and no two have the same one by that", () => {
@@ -81,11 +81,11 @@ test("a container has a valid name however it is called, and no two have the sam
   ];
   const names = wrong.map((name) => nameFor(name, "weave.internal"));
   expect(new Set(names).size).toBe(wrong.length);
-  expect(names.map(nameOf)).toEqual(names);
+  expect(names.map(normalizeDnsName)).toEqual(names);
   fc.assert(
     fc.property(fc.string({ maxLength: 300 }), (name) => {
       const given = nameFor(name, "weave.internal");
-      expect(nameOf(given)).toBe(given);
+      expect(normalizeDnsName(given)).toBe(given);
     }),
   );
 });

@@ -18,16 +18,16 @@ import { containerIdPattern, isClosed } from "../../host/containers/attachment.t
 import { unicastMac } from "../../host/spoofing/allowed-address.ts";
 import { grantsNetwork } from "../../mesh/members/terms.ts";
 import { SharedValue, validItems } from "../shared-value.ts";
-import { isService, nameOf } from "./dns-name.ts";
+import { isService, normalizeDnsName } from "./dns-name.ts";
 import {
   addressesOn,
   type EndpointRow,
   floatingOn,
-  idOf,
   type Labelled,
   type RowName,
   sharedDetailsIn,
   sharesLabels,
+  visibleContainerId,
 } from "./endpoint-row.ts";
 
 export interface RecordEntry extends Parsed<typeof Entry> {
@@ -94,7 +94,7 @@ type ListSchema = <Item>(
 
 const textThat = (isValid: (text: string) => boolean) => v.pipe(v.string(), v.check(isValid));
 const Name = v.object({
-  name: textThat((name) => nameOf(name) === name),
+  name: textThat((name) => normalizeDnsName(name) === name),
   isAlias: v.optional(v.boolean()),
   /** Whether the container declares this name as a service (`weave.service`). */
   isService: v.optional(v.boolean()),
@@ -227,7 +227,7 @@ export function assertPublishable(entry: RecordEntry): void {
   const name = shownNameOf(entry);
   const wrongLabel = entry.labelled && labelProblemOf(entry.labelled);
   if (wrongLabel !== undefined) throw apiError("POLICY_INVALID", `labels of ${name}: ${wrongLabel}`, { object: name });
-  const refusal = refusalOf(entry);
+  const refusal = entryRefusal(entry);
   if (refusal !== undefined) throw refusal;
 }
 
@@ -236,7 +236,7 @@ function shownNameOf(entry: RecordEntry): string {
 }
 
 /** Returns why other hosts would ignore any part of the entry, or undefined if it is valid. O(size of the entry). */
-export function refusalOf(entry: RecordEntry): Error | undefined {
+export function entryRefusal(entry: RecordEntry): Error | undefined {
   const name = shownNameOf(entry);
   const problem = schemaProblemOf(entry) ?? sizeProblemOf(entry);
   return problem === undefined ? undefined : apiError("RECORD_ENTRY_REFUSED", `${name} ${problem}`, { object: name });
@@ -268,7 +268,7 @@ function sizeProblemOf(entry: RecordEntry): string | undefined {
 
 /**
  * Returns as much of an entry as fits into a page. It drops the return routes and closed ports first, then the DNS
- * names. The labels are kept longest, because other hosts' policies depend on them. `refusalOf` reports each entry that
+ * names. The labels are kept longest, because other hosts' policies depend on them. `entryRefusal` reports each entry that
  * this function changes.
  */
 export function fittingPartOf(entry: RecordEntry): RecordEntry | undefined {
@@ -336,13 +336,13 @@ function dotsIn(name: string): number {
  * Returns the record's entries for a row: one for the interface, and one for each name whose addresses a user gave.
  * @param isDerived tells whether a MAC is derived from an address. Such MACs are not published.
  */
-export function entriesOf(
+export function recordEntriesOf(
   row: EndpointRow,
   isDerived = (_mac: string) => false,
   annotations: Annotations = {},
 ): readonly RecordEntry[] {
   const { name, network, priority, labelled, isPod, isStopping } = row;
-  const id = idOf(row);
+  const id = visibleContainerId(row);
   // A running container with a closed port counts as unhealthy, so that DNS sends no clients to it yet.
   const isUnhealthy = row.isUnhealthy || (row.inside && isClosed(row)) || undefined;
   // Publish no names while the interface is outside the container. That means that the container has not started yet,
@@ -414,21 +414,21 @@ function merged(same: readonly RowName[]): RecordEntry["names"][number] {
 const texts = new WeakMap<RecordEntry, string>();
 
 /** Returns the entry as JSON, cached for each object. Entries with the same text are equal. */
-export function textOf(entry: RecordEntry): string {
+export function entryJson(entry: RecordEntry): string {
   return getOrCreate(texts, entry, () => JSON.stringify(entry));
 }
 
 const sizes = new WeakMap<RecordEntry, number>();
 
 function bytesOf(entry: RecordEntry): number {
-  return getOrCreate(sizes, entry, () => utf8Encode(textOf(entry)).length);
+  return getOrCreate(sizes, entry, () => utf8Encode(entryJson(entry)).length);
 }
 
 /**
  * Divides the entries into pages, keyed by page number. The result does not depend on the order of the entries, so a
  * restart changes no page.
  */
-export function pagesOf(entries: readonly RecordEntry[]): ReadonlyMap<number, readonly RecordEntry[]> {
+export function paginateEntries(entries: readonly RecordEntry[]): ReadonlyMap<number, readonly RecordEntry[]> {
   const isLarge = (entry: RecordEntry) => bytesOf(entry) > pageTarget.bytes;
   const singles = entries.filter(isLarge);
   const pages = new Map<number, readonly RecordEntry[]>();
@@ -472,5 +472,5 @@ function hashKeyOf({ kind, id, names }: RecordEntry): string {
 }
 
 function compareTexts(a: RecordEntry, b: RecordEntry): number {
-  return textOf(a) < textOf(b) ? -1 : 1;
+  return entryJson(a) < entryJson(b) ? -1 : 1;
 }

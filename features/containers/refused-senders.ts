@@ -18,13 +18,13 @@ import type { RefusedSender } from "../../host/spoofing/spoof.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
-import { type EndpointRow, idOf } from "./endpoint-row.ts";
+import { type EndpointRow, visibleContainerId } from "./endpoint-row.ts";
 import type { ContainersPlatform } from "./platform.ts";
 
 /** How often refused senders are logged. This is shorter than the time for which the kernel remembers them. */
 const logEveryMs: Millis = 60_000;
 
-export interface Refusal {
+export interface SenderRefusal {
   readonly container: string;
   readonly interface: string;
   /** The source MAC of the refused packets. `address` is their source IP address. */
@@ -40,13 +40,13 @@ export function refusalsAmong(
   rows: readonly EndpointRow[],
   refused: readonly RefusedSender[],
   networks: Pick<Networks, "find">,
-): readonly Refusal[] {
+): readonly SenderRefusal[] {
   return refused.flatMap(({ port, mac, address }) => {
     const attachment = rows.find(({ hostInterface }) => hostInterface === port);
     // Ignore a container that has gone meanwhile, and an interface that has no address yet.
     if (attachment === undefined || address === "0.0.0.0" || address === "::") return [];
     const { name: shown, interface: name, allowed = [] } = attachment;
-    const container = idOf(attachment);
+    const container = visibleContainerId(attachment);
     const isCutOff = mac !== attachment.mac && !isAllowed(allowed, mac);
     // Ignore a source that has been allowed since the kernel recorded it.
     if (!isCutOff && (mac !== attachment.mac || isAllowed(allowed, address))) return [];
@@ -54,7 +54,9 @@ export function refusalsAmong(
       !isCutOff &&
       !isOwn(attachment, address) &&
       rows.some(
-        (row) => idOf(row) === container && (isOwn(row, address) || row.egressInterface?.addresses.includes(address)),
+        (row) =>
+          visibleContainerId(row) === container &&
+          (isOwn(row, address) || row.egressInterface?.addresses.includes(address)),
       );
     const text = isOfOtherInterface
       ? `container ${shown} sends from ${address} on the interface of another network, so this host drops these packets. Do not bind its program to that address`
@@ -65,7 +67,10 @@ export function refusalsAmong(
 
 type Sender = Attachment & { readonly networkName: string | undefined };
 
-function textOf(attachment: Sender, { mac, address, isCutOff }: Pick<Refusal, "mac" | "address" | "isCutOff">): string {
+function textOf(
+  attachment: Sender,
+  { mac, address, isCutOff }: Pick<SenderRefusal, "mac" | "address" | "isCutOff">,
+): string {
   if (isCutOff)
     return `sends from MAC ${mac} instead of ${attachment.mac}, so this host drops all its packets${remedy(attachment, mac)}`;
   if (!isOwn(attachment, address))
@@ -118,11 +123,11 @@ export class RefusedSenders {
     this.refusals(await this.#deps.platform.readRefusedSenders());
   }
 
-  refusals(refused: readonly RefusedSender[]): readonly Refusal[] {
+  refusals(refused: readonly RefusedSender[]): readonly SenderRefusal[] {
     const rows = this.#deps.table.all();
     const refusals = refusalsAmong(rows, refused, this.#deps.networks);
     for (const { container: id, interface: name, mac, address, text } of refusals) {
-      const container = rows.find((row) => idOf(row) === id)?.name ?? id;
+      const container = rows.find((row) => visibleContainerId(row) === id)?.name ?? id;
       if (!this.#told.has(text))
         this.#deps.event(event("warn", "sender-refused", { container, interface: name, mac, address }));
     }

@@ -17,10 +17,10 @@ import { everyMsWhile, idleMs, type Task } from "../../host/system/periodic.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { ContainerNames } from "./container-names.ts";
 import type { ContainerSpec, NetworkSpec, RuntimeAdapter } from "./container-spec.ts";
-import { settingsIn } from "./descriptions.ts";
-import { type EndpointRow, idOf, isReplica } from "./endpoint-row.ts";
+import { effectiveSettings } from "./descriptions.ts";
+import { type EndpointRow, isReplica, visibleContainerId } from "./endpoint-row.ts";
 import type { Rows } from "./endpoint-table.ts";
-import type { Outcome } from "./life-cycle/effects.ts";
+import type { JobOutcome } from "./life-cycle/effects.ts";
 import type { Observed } from "./life-cycle/requests.ts";
 import type { LifeCycle } from "./life-cycle/shell.ts";
 import { ownerBy } from "./owners.ts";
@@ -124,7 +124,7 @@ export class RuntimeFollower {
   }
 
   async #reportToReplicas(id: string, observed: Observed): Promise<void> {
-    const rows = this.#deps.table.all().filter((row) => idOf(row) === id && isReplica(row));
+    const rows = this.#deps.table.all().filter((row) => visibleContainerId(row) === id && isReplica(row));
     if (rows.length > 0) await this.#deps.lifeCycle.run({ kind: "report", ports: byPort(rows, () => observed) });
   }
 
@@ -132,7 +132,7 @@ export class RuntimeFollower {
    * Makes one attempt to inspect the container and apply the result. Only the endpoint machine calls this; others use
    * `refresh`.
    */
-  async attempt(id: string): Promise<Outcome> {
+  async attempt(id: string): Promise<JobOutcome> {
     if (this.#hasEnded || !this.adapter.isUp) {
       // Forget the revision, so that the sweep inspects the container when the runtime is back.
       this.#revisions.delete(id);
@@ -222,7 +222,7 @@ export class RuntimeFollower {
   #keepNames({ id, runtime, networks, isThrowAway }: ContainerSpec): void {
     const { stored, names } = this.#deps;
     const description = stored.get(id)?.description;
-    const settings = description ? settingsIn(description) : {};
+    const settings = description ? effectiveSettings(description) : {};
     const kept = networks
       .filter((network) => network.names.length > 0)
       .map((network) => ({ network: network.network, names: names.ofStopped(network.names, settings) }));
@@ -236,7 +236,9 @@ export class RuntimeFollower {
    */
   #rowsOf(id: string, spec?: ContainerSpec): readonly EndpointRow[] {
     const own = this.#deps.table.all().filter(({ runtime }) => runtime?.kind === this.adapter.runtime);
-    return own.filter((row) => idOf(row) === id || (spec !== undefined && networkOf(row, spec) !== undefined));
+    return own.filter(
+      (row) => visibleContainerId(row) === id || (spec !== undefined && networkOf(row, spec) !== undefined),
+    );
   }
 
   readonly #keepSubscription = coalesced(async () => {
@@ -283,7 +285,7 @@ export class RuntimeFollower {
     const withRows = this.#deps.table
       .all()
       .filter((row) => row.description?.runtime === runtime || (row.runtime?.kind === runtime && !dockerPartOf(row)));
-    const known = new Set([...withRows.map(idOf), ...this.#deps.stored.idsOf(runtime)]);
+    const known = new Set([...withRows.map(visibleContainerId), ...this.#deps.stored.idsOf(runtime)]);
     // Skip the listing if no container of this runtime is known, so that the router never runs podman on a host where
     // no podman container has used weave.
     if (this.#hasEnded || !this.adapter.isUp || (known.size === 0 && !this.adapter.needsEvents())) {
@@ -302,7 +304,7 @@ export class RuntimeFollower {
       if (reason !== this.#problem) this.#deps.event(event("warn", "containers-not-listed", { reason }));
       this.#problem = reason;
       this.#hasMissedEvents ||= hasMissedEvents;
-      if (hasMissedEvents) void this.#refreshAll(withRows.map(idOf));
+      if (hasMissedEvents) void this.#refreshAll(withRows.map(visibleContainerId));
     }
   });
 

@@ -2,11 +2,11 @@
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { IpFamily, Prefix } from "../../base/ip.ts";
-import type { Connection } from "../decision/connection.ts";
+import type { DialledConnection } from "../decision/connection.ts";
 import { decide } from "../decision/decide.ts";
 import { assumingEnforcement } from "../decision/enforcement.ts";
 import { type ContainerInterface, interfaceFacts } from "../decision/interface-facts.ts";
-import { type Mesh, meshState } from "../decision/mesh.ts";
+import { type MeshModel, meshState } from "../decision/mesh.ts";
 import { models } from "../decision/model.ts";
 import { decidePorts } from "../decision/port-ranges.ts";
 import { type HostFacts, Snapshot } from "../decision/snapshot.ts";
@@ -15,7 +15,7 @@ import { readRuntimePorts, runtimePortsContribution } from "./runtime-ports.ts";
 
 const hostNamed = (key: PeerKey, name: string, networks?: readonly number[]) =>
   [key, { key, id: name, name, isReachable: true, networks, cluster: undefined }] as const;
-const mesh: Mesh = {
+const mesh: MeshModel = {
   self: home,
   isRouted: false,
   controlPort: 6783,
@@ -78,7 +78,7 @@ test.each([
 ])("a confined host reports a container that is %s", (_, to, fields, reason) => {
   const container = { network: 0, addresses: [`${to}/12`], allowed: [], ...fields } as unknown as ContainerInterface;
   const snapshot = base.withFacts(office, interfaceFacts, { addresses: [], containers: [container] });
-  const connection: Connection = { from: { kind: "host", host: home }, to, protocol: "icmp", port: undefined };
+  const connection: DialledConnection = { from: { kind: "host", host: home }, to, protocol: "icmp", port: undefined };
   expect(decide(snapshot, connection)).toMatchObject({ reason });
 });
 
@@ -90,7 +90,7 @@ test("without a host's facts, its IPv6 address on the mesh is not taken for gran
     hostAddressAt: (address) => [held(home), held(office)].find((own) => own.address === address),
     addressesOf: (host) => [held(host)],
   });
-  const connection: Connection = {
+  const connection: DialledConnection = {
     from: { kind: "host", host: office },
     to: "fd77::1",
     protocol: "icmp",

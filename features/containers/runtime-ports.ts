@@ -14,7 +14,7 @@ import { type Contribution, denied, type Model, missingFacts } from "../decision
 import { hostSource, isAddressOf } from "../decision/routing.ts";
 import { HostFacts, type Snapshot } from "../decision/snapshot.ts";
 import type { BridgedContainer } from "./container-spec.ts";
-import { type EndpointRow, idOf } from "./endpoint-row.ts";
+import { type EndpointRow, visibleContainerId } from "./endpoint-row.ts";
 
 const { address, port, list } = factFields;
 
@@ -41,7 +41,7 @@ export function readRuntimePorts(
   rows: readonly EndpointRow[],
   hasProxy: boolean,
 ) {
-  const egress = new Map(rows.map((row) => [idOf(row), row.egressInterface?.addresses]));
+  const egress = new Map(rows.map((row) => [visibleContainerId(row), row.egressInterface?.addresses]));
   return [...containers].flatMap(({ id, runtime, addresses, published, natFamilies }) =>
     runtimePortsOf(published, egress.get(id) ?? addresses, runtime === "docker" && hasProxy).map((port) => ({
       ...port,

@@ -10,7 +10,7 @@ import { optsIn } from "./shared-labels.ts";
 import { assertLabelsTakeEffect, type WeaveLabel } from "./weave-labels.ts";
 
 /** A container's settings. An absent field means that the setting is not given. */
-export interface Settings {
+export interface ContainerSettings {
   /** The namespace by which policies select the container. */
   readonly namespace?: string | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
@@ -46,7 +46,7 @@ const namespaceLengthMax = 63;
  * @param all the container's labels including those of its image
  * @throws API_REQUEST_INVALID, ROUTE_INVALID if a label that starts with `weave.` is wrong
  */
-export function settingsOf(labels: Readonly<Record<string, string>>, all = labels): Settings {
+export function settingsOf(labels: Readonly<Record<string, string>>, all = labels): ContainerSettings {
   assertLabelsTakeEffect(labels, "container");
   const entries = Object.entries(labels);
   const invalid = (key: WeaveLabel, wanted: string) =>
@@ -100,6 +100,6 @@ function namespaceOfProject(project: string | undefined): string | undefined {
 }
 
 /** Merges two sets of settings. The fields of `later` replace those of `earlier`. */
-export function withChanges(earlier: Settings, later: Settings): Settings {
+export function mergeSettings(earlier: ContainerSettings, later: ContainerSettings): ContainerSettings {
   return { ...earlier, ...Object.fromEntries(Object.entries(later).filter(([, value]) => value !== undefined)) };
 }

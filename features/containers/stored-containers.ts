@@ -12,20 +12,20 @@ import { cidrContains, formatIpv4, type Ipv4, subnetOf } from "../../base/addres
 import { fallBackTo, ignoreError } from "../../base/ignored-errors.ts";
 import { isSameJson, jsonIn } from "../../base/json/values.ts";
 import type { Millis } from "../../base/time.ts";
-import { identityOf, isClosed, isRuntimeId, startsClosed } from "../../host/containers/attachment.ts";
+import { isClosed, isRuntimeId, sharedContainerId, startsClosed } from "../../host/containers/attachment.ts";
 import type { ImageLabels } from "../../host/runtimes/container-labels.ts";
 import { forEachSlice } from "../../host/slices.ts";
 import { quarantineMs } from "../../ipam-crdt/assigned-addresses.ts";
 import type { FeatureContext } from "../feature.ts";
 import { type ChangeCause, changeNoticesOf, type LastAddress, type NoticeContext } from "./address-changes.ts";
-import { type Description, describe, labelledIn, type Reported } from "./descriptions.ts";
-import { type ContainerFacts, type EndpointRow, idOf } from "./endpoint-row.ts";
+import { type ContainerDescription, describe, labelledIn, type Reported } from "./descriptions.ts";
+import { type ContainerFacts, type EndpointRow, visibleContainerId } from "./endpoint-row.ts";
 import type { Rows } from "./endpoint-table.ts";
 import { changedLabels, withLabels } from "./labelled.ts";
 import type { Joining } from "./life-cycle/requests.ts";
 import type { RecordEntry } from "./record-entry.ts";
 import { displayName } from "./record-entry.ts";
-import type { Settings } from "./settings.ts";
+import type { ContainerSettings } from "./settings.ts";
 
 export interface StoredContainer {
   /** `name` and `leaseKey` are absent until the container has run. */
@@ -40,13 +40,13 @@ export interface StoredContainer {
   /**
    * Stored only if the container's id comes from a runtime, because other ids may later refer to a different container.
    */
-  readonly description?: Description | undefined;
+  readonly description?: ContainerDescription | undefined;
   /** When the router noticed the container's removal, in milliseconds since the Unix epoch. */
   readonly removedAtMs?: number | undefined;
 }
 
 /** The DNS names that a container keeps while it does not run (features/dns/README.md#the-owner-of-a-name). */
-export interface KeptNames extends Pick<Description, "id" | "runtime"> {
+export interface KeptNames extends Pick<ContainerDescription, "id" | "runtime"> {
   readonly networks: readonly Pick<RecordEntry, "network" | "names">[];
   /**
    * Set if the runtime removes the container as soon as it stops. Its names are then kept only on this host. Telling
@@ -99,7 +99,7 @@ const withoutNetwork = (leaseKey: string) => leaseKey.slice(leaseKey.indexOf("/"
 export class StoredContainers {
   readonly #deps: Deps;
   readonly #table: Rows;
-  /** The stored containers, keyed by `identityOf`. */
+  /** The stored containers, keyed by `sharedContainerId`. */
   readonly #all = new Map<string, StoredContainer>();
   /** For each port that `assertMayUseAddresses` has refused, the time of the first refusal. */
   readonly #refusedSince = new Map<string, Millis>();
@@ -126,7 +126,7 @@ export class StoredContainers {
   }
 
   get(id: string): StoredContainer | undefined {
-    return this.#all.get(identityOf({ containerId: id }));
+    return this.#all.get(sharedContainerId({ containerId: id }));
   }
 
   /**
@@ -146,7 +146,7 @@ export class StoredContainers {
    * Returns the container's stored description with `changes` applied, or builds a new description. Does not store it.
    * @throws as `describe`
    */
-  describe(container: Reported, changes?: Settings): Promise<Description> {
+  describe(container: Reported, changes?: ContainerSettings): Promise<ContainerDescription> {
     const [running] = this.#table.ofContainer({ containerId: container.id });
     return describe(
       running?.description ?? this.get(container.id)?.description,
@@ -166,7 +166,7 @@ export class StoredContainers {
   }
 
   /** Returns the ids of a runtime's containers that have been on the network, and have no interface in it now. */
-  idsAbsentFrom(network: number, runtime: Description["runtime"]): readonly string[] {
+  idsAbsentFrom(network: number, runtime: ContainerDescription["runtime"]): readonly string[] {
     const onNetwork = this.existing().flatMap((stored) => (lastAddressOn(stored, network) && stored.description) ?? []);
     return onNetwork.flatMap((own) =>
       own.runtime === runtime && !this.#running.has(`${own.id} ${network}`) ? own.id : [],
@@ -240,7 +240,7 @@ export class StoredContainers {
    */
   assertMayUseAddresses(described: EndpointRow): void {
     const { ipam, clock } = this.#deps;
-    const own = [leaseKeyOf(described), this.#all.get(identityOf(described))?.leaseKey];
+    const own = [leaseKeyOf(described), this.#all.get(sharedContainerId(described))?.leaseKey];
     const { leases } = ipam();
     const isForeign = (network: number, leaseKey: string | undefined) =>
       leaseKey !== undefined && ![...own, this.#inheritedKey(described, network)].includes(withoutNetwork(leaseKey));
@@ -265,7 +265,7 @@ export class StoredContainers {
     // Pods are not stored, because Kubernetes keeps their labels and never restarts a pod that has ended.
     if (row.pod !== undefined) return;
     const description = isRuntimeId(row.description?.id ?? "") ? row.description : undefined;
-    const before = this.#all.get(identityOf(row));
+    const before = this.#all.get(sharedContainerId(row));
     const byNetwork = Map.groupBy(this.#rowsWith(row), ({ network }) => network);
     const isElsewhere = ({ network }: LastAddress) => !byNetwork.has(network);
     const addresses = [
@@ -284,7 +284,7 @@ export class StoredContainers {
     const replaced = this.#replacedBy(row).map(
       ([identity, old]) => [identity, { ...old, addresses: old.addresses?.filter(isElsewhere) }] as const,
     );
-    this.#write([...replaced, [identityOf(row), stored]]);
+    this.#write([...replaced, [sharedContainerId(row), stored]]);
     const { leases } = this.#deps.ipam();
     for (const [network, rows] of byNetwork) {
       const leaseKey = leaseKeyOn(network, stored.leaseKey);
@@ -301,7 +301,7 @@ export class StoredContainers {
   #replacedBy(row: EndpointRow): readonly (readonly [identity: string, stored: StoredContainer])[] {
     const isLeftOver = (other: EndpointRow) => startsClosed(row) && other.runtime?.kind === row.runtime?.kind;
     const running = this.#table.all().filter((other) => other.name === row.name && !isLeftOver(other));
-    const spared = new Set([row, ...running].map(identityOf));
+    const spared = new Set([row, ...running].map(sharedContainerId));
     // The sweep calls this for every container, so the map is not copied.
     const replaced: (readonly [string, StoredContainer])[] = [];
     this.#all.forEach((stored, identity) => {
@@ -313,7 +313,7 @@ export class StoredContainers {
   /** Compares the addresses of a container's `rows` on one network with its own or its predecessor's last address. */
   #lastAddressOf(row: EndpointRow, network: number, rows: readonly EndpointRow[]): LastAddress | undefined {
     const held = rows.flatMap(({ addresses }) => addresses);
-    const candidates = [this.#all.get(identityOf(row)), ...this.#replacedBy(row).map(([, stored]) => stored)];
+    const candidates = [this.#all.get(sharedContainerId(row)), ...this.#replacedBy(row).map(([, stored]) => stored)];
     const earlier = candidates.find((stored) => lastAddressOn(stored, network));
     const last = lastAddressOn(earlier, network);
     if (held.some(({ address }) => address === last?.address)) return last;
@@ -323,7 +323,7 @@ export class StoredContainers {
     // A fixed address or another subnet is the user's choice.
     if (this.#fixed.has(address) || !cidrContains(subnetOf(held[0]), last.address)) return { network, address };
     const cause = this.#causeOfChange(row, earlier, last);
-    const isSameContainer = earlier === this.#all.get(identityOf(row));
+    const isSameContainer = earlier === this.#all.get(sharedContainerId(row));
     return { network, address, change: { from: last.address, atMs: this.#deps.unixMs(), cause, isSameContainer } };
   }
 
@@ -341,7 +341,7 @@ export class StoredContainers {
 
   /** Returns the notices about running containers whose address has recently changed. */
   changeNotices(context: NoticeContext): readonly string[] {
-    const lastOf = (row: EndpointRow) => lastAddressOn(this.#all.get(identityOf(row)), row.network);
+    const lastOf = (row: EndpointRow) => lastAddressOn(this.#all.get(sharedContainerId(row)), row.network);
     return changeNoticesOf(this.#table.all(), lastOf, this.#deps.unixMs(), context);
   }
 
@@ -356,11 +356,11 @@ export class StoredContainers {
     // Clear `removedAtMs`: `weave detach` counts as a removal, but the runtime may connect the container to a network
     // later.
     const changes = { kept, ...(kept && { removedAtMs: undefined }) };
-    this.#write([[identityOf({ containerId: names.id }), { ...stored, ...changes }]]);
+    this.#write([[sharedContainerId({ containerId: names.id }), { ...stored, ...changes }]]);
   }
 
   /** The full ids of a runtime's containers that are not known to be removed. */
-  idsOf(runtime: Description["runtime"]): readonly string[] {
+  idsOf(runtime: ContainerDescription["runtime"]): readonly string[] {
     const all = this.existing().flatMap(({ description, kept }) => description ?? kept ?? []);
     return all.filter((container) => container.runtime === runtime).map(({ id }) => id);
   }
@@ -404,7 +404,7 @@ export class StoredContainers {
     if (stored === undefined || stored.removedAtMs !== undefined) return;
     const removed = { ...stored, description: undefined, kept: undefined, removedAtMs: this.#deps.unixMs() };
     try {
-      this.#write([[identityOf({ containerId: id }), removed]]);
+      this.#write([[sharedContainerId({ containerId: id }), removed]]);
     } catch {
       // Ignore the error: on a full disk, removing a container may be what makes room.
       ignoreError("removal-is-noticed-later");
@@ -429,7 +429,7 @@ export class StoredContainers {
         this.#refusedSince.delete(port);
     for (const address of this.#fixed)
       if (this.#deps.ipam().explainAddress(address).state.kind !== "here") this.#fixed.delete(address);
-    const running = new Set(this.#table.all().map(identityOf));
+    const running = new Set(this.#table.all().map(sharedContainerId));
     const idle = [...this.#all].filter(([identity]) => !running.has(identity));
     const now = this.#deps.unixMs();
     const removed = idle.filter(([, stored]) => stored.removedAtMs === undefined && !isFollowed(stored));
@@ -477,7 +477,7 @@ function lastAddressOn(stored: StoredContainer | undefined, network: number): La
  */
 function runningIn(table: Rows): ReadonlySet<string> {
   const inside = table.all().filter((row) => startsClosed(row) && row.inside && row.description);
-  return new Set(inside.map((row) => `${idOf(row)} ${row.network}`));
+  return new Set(inside.map((row) => `${visibleContainerId(row)} ${row.network}`));
 }
 
 /**

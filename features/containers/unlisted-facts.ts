@@ -6,7 +6,7 @@ import * as v from "valibot";
 import type { Parsed } from "../../api/schema.ts";
 import { mapOf } from "../../base/json/schema.ts";
 import { factFields } from "../decision/interface-facts.ts";
-import type { Host } from "../decision/mesh.ts";
+import type { MeshHost } from "../decision/mesh.ts";
 import { HostFacts, type Snapshot } from "../decision/snapshot.ts";
 
 const { address, name, text, network, list } = factFields;
@@ -33,7 +33,7 @@ export const unlistedFacts = new HostFacts<UnlistedFacts>("unlisted", UnlistedFa
  * Returns the claims of a confined host that can concern only that host: those on networks that it may not use, with
  * addresses that the ring gives to it.
  */
-export function unlistedOf(snapshot: Snapshot, host: Host, isOwner: (address: string) => boolean) {
+export function unlistedOf(snapshot: Snapshot, host: MeshHost, isOwner: (address: string) => boolean) {
   const { endpoints = [], hostAddresses = [] } = snapshot.facts(host.key, unlistedFacts) ?? {};
   const isExcluded = (claim: { readonly network: number }) => host.networks?.includes(claim.network) === false;
   return {

@@ -1,18 +1,18 @@
 /** A connection, and the first packet's way through the hosts. All addresses are in their canonical text form. */
 import type { DecisionProtocol, Translator } from "../../api/decision.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import type { Endpoint, Host } from "./mesh.ts";
+import type { MeshHost, MeshInterface } from "./mesh.ts";
 
-export type Sender =
+export type PacketSender =
   /** A program in a container. `endpoint` is any of the container's interfaces; its routes choose among them. */
-  | { readonly kind: "container"; readonly endpoint: Endpoint }
+  | { readonly kind: "container"; readonly endpoint: MeshInterface }
   /** A program on a host. */
   | { readonly kind: "host"; readonly host: PeerKey }
   /** A machine outside the mesh whose packets arrive at `host`: a visitor, a neighbour, or a machine behind a route. */
   | { readonly kind: "outside"; readonly host: PeerKey; readonly address: string; readonly interface?: string };
 
-export interface Connection {
-  readonly from: Sender;
+export interface DialledConnection {
+  readonly from: PacketSender;
   /** The address that the client connects to. */
   readonly to: string;
   readonly protocol: DecisionProtocol;
@@ -32,7 +32,7 @@ export interface Connection {
 }
 
 /** The header fields of a connection's first packet. */
-export interface Packet {
+export interface FirstPacket {
   readonly source: string;
   readonly destination: string;
   readonly protocol: DecisionProtocol;
@@ -43,11 +43,11 @@ export interface Packet {
 /** Where a packet enters or leaves a host. */
 export type Side =
   /** A container's port on the bridge of `endpoint.network`. */
-  | { readonly kind: "container"; readonly endpoint: Endpoint }
+  | { readonly kind: "container"; readonly endpoint: MeshInterface }
   /** A container's interface on `docker_gwbridge`. */
-  | { readonly kind: "egress"; readonly endpoint: Endpoint }
+  | { readonly kind: "egress"; readonly endpoint: MeshInterface }
   /** The path from or to another host, in the network with this number. */
-  | { readonly kind: "mesh"; readonly host: Host; readonly network: number }
+  | { readonly kind: "mesh"; readonly host: MeshHost; readonly network: number }
   /** A program on the host. */
   | { readonly kind: "host" }
   /** Any other interface, including the bridges of the runtimes' own networks. Its name is undefined if it is not known. */
@@ -60,10 +60,10 @@ export type Side =
 
 /** A packet that has entered a host, before destination NAT. */
 export interface Arrival {
-  readonly connection: Connection;
-  readonly host: Host;
+  readonly connection: DialledConnection;
+  readonly host: MeshHost;
   readonly entry: Side;
-  readonly packet: Packet;
+  readonly packet: FirstPacket;
   /** True if the frame only crosses a bridge, and false if the host's IP stack routes, receives or sends the packet. */
   readonly isSwitched: boolean;
   /** The hops before this one. */
@@ -73,7 +73,7 @@ export interface Arrival {
 /** A packet after destination NAT, so `packet` has the new destination. */
 export interface Translated extends Arrival {
   /** The packet as it entered the host (`ct original`). */
-  readonly original: Packet;
+  readonly original: FirstPacket;
   /** The feature that has rewritten the destination on this host, if any (`ct status dnat`). */
   readonly translatedBy: Translator | undefined;
 }
@@ -89,7 +89,7 @@ export function isFromRuntimeBridge({ entry }: Pick<Arrival, "entry">): boolean 
 }
 
 /** Returns the number of the network whose bridge the side belongs to, or undefined if it is not on a weave bridge. */
-export function networkAt(side: Side): number | undefined {
+export function networkAtSide(side: Side): number | undefined {
   if (side.kind === "container") return side.endpoint.network;
   if (side.kind === "outside") return side.lanNetwork;
   return side.kind === "mesh" ? side.network : undefined;

@@ -5,17 +5,17 @@
 import type { PolicyFindingView, Translator } from "../../api/decision.ts";
 import {
   type Arrival,
-  type Connection,
+  type DialledConnection,
+  type FirstPacket,
   type Hop,
   isFromRuntimeBridge,
-  networkAt,
-  type Packet,
-  type Sender,
+  networkAtSide,
+  type PacketSender,
   type Side,
   type Translated,
 } from "./connection.ts";
 import { ifEnforced } from "./enforcement.ts";
-import { type Endpoint, hostOf, isInRange, meshState } from "./mesh.ts";
+import { hostOf, isInMeshRange, type MeshInterface, meshState } from "./mesh.ts";
 import { denied, isStop, type Model, models, type Note, type Stop, type Unknown } from "./model.ts";
 import {
   bridgeExit,
@@ -29,14 +29,14 @@ import {
   interfaceTowards,
   isOwnAddress,
   memberAt,
-  networkOf,
+  networkNumberAt,
 } from "./routing.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 /** The packet's way, as far as it got. */
-export interface Path {
-  /** The packet after all translations so far. `Connection.to` and `port` are the destination before NAT. */
-  readonly packet: Packet;
+export interface PacketProgress {
+  /** The packet after all translations so far. `DialledConnection.to` and `port` are the destination before NAT. */
+  readonly packet: FirstPacket;
   readonly translatedBy: readonly Translator[];
   /** The last hop has no exit if the packet was stopped before it had a route. */
   readonly hops: readonly (Hop | Translated)[];
@@ -45,15 +45,15 @@ export interface Path {
   readonly notes: readonly Note[];
 }
 
-export type Outcome = Path & ({ readonly verdict: "allowed" } | Stop);
+export type DecisionOutcome = PacketProgress & ({ readonly verdict: "allowed" } | Stop);
 
 /**
  * If the kernel chooses among several servers, the decision is the most permissive outcome, so that it never claims a
  * protection that some packets contradict. `alternatives` has the others.
  */
-export type Decision = Outcome & { readonly alternatives: readonly Outcome[] };
+export type Decision = DecisionOutcome & { readonly alternatives: readonly DecisionOutcome[] };
 
-interface Walk extends Path {
+interface Walk extends PacketProgress {
   readonly hops: readonly Hop[];
   /** The first check whose result is unknown. It decides the outcome unless a later check denies the packet. */
   readonly unknown: Unknown | undefined;
@@ -63,11 +63,11 @@ interface Walk extends Path {
 const hopsMax = 8;
 const permissiveness = { allowed: 0, unknown: 1, denied: 2 };
 
-export function decide(snapshot: Snapshot, connection: Connection): Decision {
+export function decide(snapshot: Snapshot, connection: DialledConnection): Decision {
   const [first, ...alternatives] = send(snapshot, connection)
     .map((outcome) => (outcome.verdict === "denied" ? { ...outcome, ...ifEnforced(snapshot, outcome) } : outcome))
     .toSorted((a, b) => permissiveness[a.verdict] - permissiveness[b.verdict]);
-  return { ...(first as Outcome), alternatives };
+  return { ...(first as DecisionOutcome), alternatives };
 }
 
 /** Returns the answer of the first model that has one. */
@@ -79,13 +79,13 @@ function firstAnswer<Answer>(snapshot: Snapshot, ask: (model: Model) => Answer |
   return undefined;
 }
 
-function end({ unknown, ...path }: Walk, stop?: Stop, unrouted?: Translated): readonly Outcome[] {
+function end({ unknown, ...path }: Walk, stop?: Stop, unrouted?: Translated): readonly DecisionOutcome[] {
   const verdict = stop?.verdict === "denied" ? stop : (unknown ?? stop ?? { verdict: "allowed" as const });
   return [{ ...path, hops: unrouted ? [...path.hops, unrouted] : path.hops, ...verdict }];
 }
 
 /** Ends the walk of a packet that has reached its server, and checks the return route. */
-function endAtServer(snapshot: Snapshot, walk: Walk): readonly Outcome[] {
+function endAtServer(snapshot: Snapshot, walk: Walk): readonly DecisionOutcome[] {
   for (const hop of walk.unknown === undefined ? walk.hops.toReversed() : []) {
     const lost = firstAnswer(snapshot, (model) => model.checkReplies?.(snapshot, hop, walk.packet.source));
     if (lost?.verdict === "unknown") return end(walk, lost);
@@ -100,7 +100,7 @@ function moreTelling(earlier: Unknown | undefined, later: Unknown): Unknown {
   return earlier === undefined || (later.expected && !earlier.expected) ? later : earlier;
 }
 
-function send(snapshot: Snapshot, connection: Connection): readonly Outcome[] {
+function send(snapshot: Snapshot, connection: DialledConnection): readonly DecisionOutcome[] {
   const { from, to, protocol, port } = connection;
   // An empty source is filled in when the sender's routes have chosen an interface.
   const source = connection.source ?? (from.kind === "outside" ? from.address : "");
@@ -119,18 +119,18 @@ function send(snapshot: Snapshot, connection: Connection): readonly Outcome[] {
 }
 
 /** Returns the LAN port by which an outside machine's frames may enter the destination's network. */
-function lanPortOf(snapshot: Snapshot, from: Extract<Sender, { kind: "outside" }>, destination: string) {
+function lanPortOf(snapshot: Snapshot, from: Extract<PacketSender, { kind: "outside" }>, destination: string) {
   const mesh = snapshot.get(meshState);
   const network = holderOf(mesh, destination)?.network;
   const lan =
     network === undefined ? undefined : firstAnswer(snapshot, (model) => model.lanPortOn?.(snapshot, network));
   if (lan?.side.kind !== "outside") return undefined;
   // A device of the LAN is in its destination's subnet, so both addresses are inside the mesh's range or outside it.
-  const isOnLink = isInRange(mesh, from.address) === isInRange(mesh, destination);
+  const isOnLink = isInMeshRange(mesh, from.address) === isInMeshRange(mesh, destination);
   return (from.interface === undefined ? isOnLink : from.interface === lan.side.interface) ? lan : undefined;
 }
 
-function sendFromContainer(snapshot: Snapshot, connection: Connection, client: Endpoint, start: Walk) {
+function sendFromContainer(snapshot: Snapshot, connection: DialledConnection, client: MeshInterface, start: Walk) {
   const isUnlisted = client.isRecorded && client.identity === undefined;
   const cutOff = isUnlisted ? cutOffAt(snapshot, start.packet.source) : undefined;
   if (cutOff !== undefined) return end(start, cutOff);
@@ -159,7 +159,7 @@ function sendFromContainer(snapshot: Snapshot, connection: Connection, client: E
 }
 
 /** Runs a host's destination NAT, and follows the packet to each destination that the kernel may choose. */
-function arrive(snapshot: Snapshot, walk: Walk, at: Omit<Arrival, "packet" | "earlier">): readonly Outcome[] {
+function arrive(snapshot: Snapshot, walk: Walk, at: Omit<Arrival, "packet" | "earlier">): readonly DecisionOutcome[] {
   if (walk.hops.length === hopsMax) return end(walk, denied("loop", at.host, "the packet would circle between hosts"));
   const original = walk.packet;
   // The bridge hands a frame for the host's own address to the IP stack.
@@ -189,7 +189,7 @@ function exitOf(snapshot: Snapshot, translated: Translated): Side | Stop {
     isSwitched,
   } = translated;
   const mesh = snapshot.get(meshState);
-  const network = isSwitched ? (networkAt(entry) ?? 0) : networkOf(mesh, destination);
+  const network = isSwitched ? (networkAtSide(entry) ?? 0) : networkNumberAt(mesh, destination);
   const exit = isSwitched
     ? bridgeExit(mesh, host, network, destination)
     : (hostExit(snapshot, translated) ??
@@ -201,7 +201,7 @@ function exitOf(snapshot: Snapshot, translated: Translated): Side | Stop {
 }
 
 /** Routes the packet on one host, and runs the filter stages. */
-function forward(snapshot: Snapshot, walk: Walk, translated: Translated): readonly Outcome[] {
+function forward(snapshot: Snapshot, walk: Walk, translated: Translated): readonly DecisionOutcome[] {
   const { host, packet } = translated;
   const exit = exitOf(snapshot, translated);
   if (isStop(exit)) return end(walk, exit, translated);
@@ -228,7 +228,7 @@ function forward(snapshot: Snapshot, walk: Walk, translated: Translated): readon
   return exit.kind === "host" ? deliver(snapshot, checked, hop) : leave(snapshot, checked, hop);
 }
 
-function deliver(snapshot: Snapshot, walk: Walk, hop: Hop): readonly Outcome[] {
+function deliver(snapshot: Snapshot, walk: Walk, hop: Hop): readonly DecisionOutcome[] {
   const relayed = firstAnswer(snapshot, (model) => model.relay?.(snapshot, hop));
   if (relayed === undefined) return endAtServer(snapshot, walk);
   if (isStop(relayed)) return end(walk, relayed);
@@ -248,7 +248,7 @@ function isSameInterface(a: Side, b: Side): boolean {
 }
 
 /** Runs source NAT, and hands the packet to the next host, if there is one. */
-function leave(snapshot: Snapshot, walk: Walk, hop: Hop): readonly Outcome[] {
+function leave(snapshot: Snapshot, walk: Walk, hop: Hop): readonly DecisionOutcome[] {
   const { connection, host, entry, exit, packet } = hop;
   // The runtime masquerades whatever leaves its bridges for the outside.
   const isMasqueraded = exit.kind === "outside" && isFromRuntimeBridge(hop) && !isSameInterface(entry, exit);
@@ -266,7 +266,7 @@ function leave(snapshot: Snapshot, walk: Walk, hop: Hop): readonly Outcome[] {
 }
 
 /** Follows a packet that has left a host for the outside, where its destination may be another member. */
-function crossUnderlay(snapshot: Snapshot, walk: Walk, connection: Connection): readonly Outcome[] {
+function crossUnderlay(snapshot: Snapshot, walk: Walk, connection: DialledConnection): readonly DecisionOutcome[] {
   const { source, destination } = walk.packet;
   const member = memberAt(snapshot, destination);
   const host =

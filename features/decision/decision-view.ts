@@ -1,18 +1,18 @@
 /** Converts decisions for the API. */
 import type { DecisionView, HopView, OutcomeView } from "../../api/decision.ts";
-import type { Connection, Side } from "./connection.ts";
-import type { Decision, Outcome, Path } from "./decide.ts";
-import type { Host } from "./mesh.ts";
+import type { DialledConnection, Side } from "./connection.ts";
+import type { Decision, DecisionOutcome, PacketProgress } from "./decide.ts";
+import type { MeshHost } from "./mesh.ts";
 import type { Note, Stop } from "./model.ts";
 
-export function decisionView(dialled: Pick<Connection, "to" | "port">, decision: Decision): DecisionView {
+export function decisionView(dialled: Pick<DialledConnection, "to" | "port">, decision: Decision): DecisionView {
   return {
     outcome: outcomeView(dialled, decision),
     alternatives: decision.alternatives.map((outcome) => outcomeView(dialled, outcome)),
   };
 }
 
-function outcomeView({ to, port }: Pick<Connection, "to" | "port">, outcome: Outcome): OutcomeView {
+function outcomeView({ to, port }: Pick<DialledConnection, "to" | "port">, outcome: DecisionOutcome): OutcomeView {
   const { packet, translatedBy, hops, policies, notes } = outcome;
   const path = {
     dialled: { address: to, port: port ?? null },
@@ -33,7 +33,7 @@ function stopView<Of extends Stop | Note>({ reason, host, sentence, remedy }: Of
   return { reason: reason as Of["reason"], host: hostView(host), sentence, remedy: remedy ?? null };
 }
 
-function hopView(hop: Path["hops"][number]): HopView {
+function hopView(hop: PacketProgress["hops"][number]): HopView {
   const { source, destination, port = null } = hop.packet;
   const exit = "exit" in hop ? sideView(hop.exit) : null;
   return { host: hostView(hop.host), entry: sideView(hop.entry), exit, source, destination, port };
@@ -45,6 +45,6 @@ function sideView(side: Side): HopView["entry"] {
   return { kind: side.kind, name: side.kind === "mesh" ? side.host.name : side.endpoint.name };
 }
 
-function hostView({ id, name }: Host) {
+function hostView({ id, name }: MeshHost) {
   return { id, name };
 }

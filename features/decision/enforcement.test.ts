@@ -3,8 +3,8 @@ import { expect, test } from "vitest";
 import type { DenialReason } from "../../api/decision.ts";
 import type { RestrictionKind } from "../../base/restriction-kinds.ts";
 import { home, office } from "../testing/test-mesh.ts";
-import { type EnforcementDeps, enforcementContribution, ifEnforced } from "./enforcement.ts";
-import type { Host } from "./mesh.ts";
+import { type EnforcementCheckDeps, enforcementContribution, ifEnforced } from "./enforcement.ts";
+import type { MeshHost } from "./mesh.ts";
 import { denied } from "./model.ts";
 import { Snapshot } from "./snapshot.ts";
 
@@ -21,8 +21,8 @@ test.each<[DenialReason, RestrictionKind, boolean, string]>([
     self: home,
     isEnforcedBy: (_host: unknown, kind: RestrictionKind) => kind !== missed,
     isInUse: () => isInUse,
-  } as unknown as EnforcementDeps);
+  } as unknown as EnforcementCheckDeps);
   const snapshot: Snapshot = new Snapshot((wanted) => readings.find(({ part }) => part === wanted)?.read(snapshot));
-  const host = { key: office, name: "office", isReachable: true } as Host;
+  const host = { key: office, name: "office", isReachable: true } as MeshHost;
   expect(ifEnforced(snapshot, denied(reason, host, "")).verdict).toBe(verdict);
 });

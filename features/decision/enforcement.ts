@@ -5,7 +5,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { type RestrictionKind, restrictionKinds } from "../../base/restriction-kinds.ts";
 import type { FeatureContext } from "../feature.ts";
 import { factFields } from "./interface-facts.ts";
-import type { Host } from "./mesh.ts";
+import type { MeshHost } from "./mesh.ts";
 import type { Contribution, Denial, Model, Stop, Unknown } from "./model.ts";
 import { HostFacts, SharedState, type Snapshot } from "./snapshot.ts";
 
@@ -67,13 +67,13 @@ export function ifEnforced(snapshot: Snapshot, denial: Denial): Stop {
 }
 
 /** Returns an `Unknown` if the host has failed to write the rules of this kind, so that other rules are in force. */
-export function whileFailing(snapshot: Snapshot, host: Host, kind: RestrictionKind): Unknown | undefined {
+export function whileFailing(snapshot: Snapshot, host: MeshHost, kind: RestrictionKind): Unknown | undefined {
   if (snapshot.get(confirmations) === "assumed") return undefined;
   if (!snapshot.facts(host.key, failureFacts)?.kinds.includes(kind)) return undefined;
   return unenforced(host, `${host.name} has failed to apply the current ${kind}`);
 }
 
-function unenforced(host: Host, sentence: string): Unknown {
+function unenforced(host: MeshHost, sentence: string): Unknown {
   const remedy = host.isReachable ? `Run weave status on ${host.name}` : undefined;
   return { verdict: "unknown", reason: "enforcement", host, sentence, remedy };
 }
@@ -87,13 +87,13 @@ const model: Model = {
   },
 };
 
-export interface EnforcementDeps extends Pick<FeatureContext, "self" | "barrier" | "kernel"> {
+export interface EnforcementCheckDeps extends Pick<FeatureContext, "self" | "barrier" | "kernel"> {
   readonly isEnforcedBy: (host: PeerKey, kind: RestrictionKind) => boolean;
   /** Whether the mesh has restricting records of this kind. */
   readonly isInUse: (kind: RestrictionKind) => boolean;
 }
 
-export function enforcementContribution(deps: EnforcementDeps): Contribution {
+export function enforcementContribution(deps: EnforcementCheckDeps): Contribution {
   const { self, barrier, kernel, isEnforcedBy, isInUse } = deps;
   const hasFailed = (kind: RestrictionKind) => barrier.failures(kind).length > 0;
   // The snapshot has this host's own records, so this host needs to confirm nothing.

@@ -10,14 +10,14 @@ import type { Millis } from "../../base/time.ts";
 import { type FactsQuestion, pageBytesMax } from "../../gossip/survey/wire.ts";
 import type { FeatureContext } from "../feature.ts";
 import { type Ask, HostQuestions } from "../host-questions.ts";
-import type { HostFacts, Part } from "./snapshot.ts";
+import type { HostFacts, SnapshotPart } from "./snapshot.ts";
 
 export interface ExchangeDeps extends Pick<FeatureContext, "clock" | "present" | "survey"> {
   /** Returns the facts that this host may tell `requester`, by name. It must not reject. */
   factsFor(requester: PeerKey): Promise<object>;
 }
 
-export type FetchedFacts = ReadonlyMap<PeerKey, ReadonlyMap<Part, unknown>>;
+export type FetchedFacts = ReadonlyMap<PeerKey, ReadonlyMap<SnapshotPart, unknown>>;
 
 /** The bytes and the time that are left for one round of questions. */
 interface Budget {
@@ -90,8 +90,8 @@ export class FactsExchange {
   }
 }
 
-function validFactsIn(told: unknown, parts: readonly HostFacts<unknown>[]): ReadonlyMap<Part, unknown> {
-  const valid = new Map<Part, unknown>();
+function validFactsIn(told: unknown, parts: readonly HostFacts<unknown>[]): ReadonlyMap<SnapshotPart, unknown> {
+  const valid = new Map<SnapshotPart, unknown>();
   if (!isFields(told)) return valid;
   for (const part of parts) {
     const parsed = v.safeParse(part.schema, told[part.name], { abortEarly: true });

@@ -8,20 +8,20 @@ import type { RestrictionKind } from "../../base/restriction-kinds.ts";
 import type { Millis } from "../../base/time.ts";
 import { coalesced } from "../../host/serialize.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
-import type { Sender } from "./connection.ts";
+import type { PacketSender } from "./connection.ts";
 import { decide } from "./decide.ts";
 import { decisionView } from "./decision-view.ts";
-import { confirmedKinds, type EnforcementDeps, enforcementContribution } from "./enforcement.ts";
+import { confirmedKinds, type EnforcementCheckDeps, enforcementContribution } from "./enforcement.ts";
 import { FactsExchange, type FetchedFacts } from "./facts-exchange.ts";
 import { meshState } from "./mesh.ts";
 import { type Contribution, models } from "./model.ts";
-import { type Origin, originAt } from "./origin.ts";
+import { type ConnectionOrigin, originAt } from "./origin.ts";
 import { decidePorts, type PacedDecide } from "./port-ranges.ts";
-import { HostFacts, type Part, type Reading, Snapshot } from "./snapshot.ts";
+import { HostFacts, Snapshot, type SnapshotPart, type SnapshotReading } from "./snapshot.ts";
 
 export interface DecisionDeps
   extends Pick<FeatureContext, "clock" | "ipam" | "peerKeyOf" | "present" | "survey" | "members" | "isAdmin">,
-    EnforcementDeps {
+    EnforcementCheckDeps {
   /** The features' models and readings. Their checks run in this order. */
   contributions(): readonly Contribution[];
   /** Asks all reachable hosts whether they enforce these kinds of restriction, for `isEnforcedBy`. It never rejects. */
@@ -128,7 +128,7 @@ export class Decisions implements Feature {
   #snapshotWith(fetched: FetchedFacts): Snapshot {
     const { self } = this.#deps;
     const readers = new Map(this.#readings().map(({ part, read }) => [part, read]));
-    const own = new Map<Part, unknown>([[models, this.#contributions().flatMap(({ model }) => model ?? [])]]);
+    const own = new Map<SnapshotPart, unknown>([[models, this.#contributions().flatMap(({ model }) => model ?? [])]]);
     const snapshot: Snapshot = new Snapshot((part, host = self) =>
       host === self ? getOrCreate(own, part, () => readers.get(part)?.(snapshot)) : fetched.get(host)?.get(part),
     );
@@ -139,7 +139,7 @@ export class Decisions implements Feature {
     return [...this.#deps.contributions(), enforcementContribution(this.#deps)];
   }
 
-  #readings(): readonly Reading[] {
+  #readings(): readonly SnapshotReading[] {
     return this.#contributions().flatMap(({ readings = [] }) => readings);
   }
 
@@ -165,7 +165,7 @@ export class Decisions implements Feature {
   }
 
   /** Returns who sends from `address` to `destination`. */
-  originAt(snapshot: Snapshot, address: string, destination: string): Origin {
+  originAt(snapshot: Snapshot, address: string, destination: string): ConnectionOrigin {
     return originAt(snapshot, address, destination, (text) => {
       const { ipv6Prefix, ownerOf } = this.#deps.ipam();
       const ipv4 = parseAsIpv4(ipv6Prefix, text);
@@ -174,14 +174,14 @@ export class Decisions implements Feature {
   }
 
   /** @throws CONTAINER_UNKNOWN, PEER_UNKNOWN, PEER_AMBIGUOUS */
-  #originOf(snapshot: Snapshot, { from, to, source }: OriginRequest): Origin {
+  #originOf(snapshot: Snapshot, { from, to, source }: OriginRequest): ConnectionOrigin {
     const origin =
       from.kind === "address" ? this.originAt(snapshot, from.address, to) : { from: this.#senderOf(snapshot, from) };
     return source === undefined ? origin : { ...origin, source };
   }
 
-  #senderOf(snapshot: Snapshot, from: Exclude<SenderRequest, { kind: "address" }>): Sender {
-    if (from.kind !== "container") return { ...from, host: this.#deps.peerKeyOf(from.host) } as Sender;
+  #senderOf(snapshot: Snapshot, from: Exclude<SenderRequest, { kind: "address" }>): PacketSender {
+    if (from.kind !== "container") return { ...from, host: this.#deps.peerKeyOf(from.host) } as PacketSender;
     const endpoint = snapshot.get(meshState).endpointAt(from.address);
     if (endpoint !== undefined) return { kind: "container", endpoint };
     const text = `no container has the address ${from.address}. weave ps --all-hosts lists the containers`;

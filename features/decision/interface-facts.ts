@@ -4,7 +4,7 @@ import type { Parsed } from "../../api/schema.ts";
 import { ipOf, parseIp, parsePrefix } from "../../base/ip.ts";
 import { listOf, parsed, textThat, wholeNumber } from "../../base/json/schema.ts";
 import { isPrintable } from "../../base/printable.ts";
-import type { Endpoint } from "./mesh.ts";
+import type { MeshInterface } from "./mesh.ts";
 import { HostFacts, type Snapshot } from "./snapshot.ts";
 
 /** Schemas for the fields of any `HostFacts`. */
@@ -52,7 +52,7 @@ const InterfaceFacts = v.object({
 export const interfaceFacts = new HostFacts<InterfaceFacts>("interfaces", InterfaceFacts, "members");
 
 /** Returns what its host reports about an interface. Undefined if the facts are missing, or the endpoint is recorded. */
-export function interfaceOf(snapshot: Snapshot, endpoint: Endpoint): ContainerInterface | undefined {
+export function interfaceFactsOf(snapshot: Snapshot, endpoint: MeshInterface): ContainerInterface | undefined {
   if (endpoint.isRecorded) return undefined;
   const containers = snapshot.facts(endpoint.host, interfaceFacts)?.containers ?? [];
   // A container can have several interfaces on one network.

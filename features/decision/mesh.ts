@@ -5,7 +5,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { type Prefix, prefixContains } from "../../base/ip.ts";
 import { SharedState, type Snapshot } from "./snapshot.ts";
 
-export interface Host {
+export interface MeshHost {
   readonly key: PeerKey;
   readonly id: string;
   readonly name: string;
@@ -23,7 +23,7 @@ export interface Host {
 }
 
 /** One interface of a container or pod, as the directory describes it. */
-export interface Endpoint {
+export interface MeshInterface {
   readonly host: PeerKey;
   /** The container's id, which all its interfaces share. */
   readonly id: string;
@@ -61,19 +61,19 @@ export interface Endpoint {
 }
 
 /** An address that a host has on a network's bridge. */
-export interface HostAddress {
+export interface BridgeAddress {
   readonly host: PeerKey;
   readonly network: number;
   readonly address: string;
 }
 
-export interface MeshNetwork {
+export interface NetworkModel {
   readonly name: string;
   readonly number: number;
   readonly subnet: Prefix;
 }
 
-export interface Mesh {
+export interface MeshModel {
   /** The host that took the snapshot. */
   readonly self: PeerKey;
   readonly isRouted: boolean;
@@ -81,40 +81,40 @@ export interface Mesh {
   readonly controlPort: number;
   /** The mesh's range in each IP family. */
   readonly ranges: readonly Prefix[];
-  readonly hosts: ReadonlyMap<PeerKey, Host>;
-  readonly networks: readonly MeshNetwork[];
+  readonly hosts: ReadonlyMap<PeerKey, MeshHost>;
+  readonly networks: readonly NetworkModel[];
   /** Returns the interface that has the address as its own, or else as a floating address. */
-  endpointAt(address: string): Endpoint | undefined;
+  endpointAt(address: string): MeshInterface | undefined;
   /** Returns all interfaces that may have the address, in the order of `endpointAt`. */
-  endpointsAt(address: string): readonly Endpoint[];
+  endpointsAt(address: string): readonly MeshInterface[];
   /** Returns all interfaces of the endpoint's container. */
-  interfacesOf(endpoint: Endpoint): readonly Endpoint[];
+  interfacesOf(endpoint: MeshInterface): readonly MeshInterface[];
   /** Returns the recorded endpoint with this `egressAddress` on a host. */
-  recordedAt?(host: PeerKey, address: string): Endpoint | undefined;
-  hostAddressAt(address: string): HostAddress | undefined;
-  addressesOf(host: PeerKey): readonly HostAddress[];
+  recordedAt?(host: PeerKey, address: string): MeshInterface | undefined;
+  hostAddressAt(address: string): BridgeAddress | undefined;
+  addressesOf(host: PeerKey): readonly BridgeAddress[];
   /** Whether the ring gives the address to the host. Undefined for an address outside the range. */
   isOwner(host: PeerKey, address: string): boolean | undefined;
 }
 
-export const meshState = new SharedState<Mesh>("mesh");
+export const meshState = new SharedState<MeshModel>("mesh");
 
-export function isInRange({ ranges }: Pick<Mesh, "ranges">, address: string): boolean {
+export function isInMeshRange({ ranges }: Pick<MeshModel, "ranges">, address: string): boolean {
   return ranges.some((range) => prefixContains(range, address));
 }
 
 /** Returns a host. One that is no longer a member is described as unreachable. */
-export function hostOf({ hosts }: Mesh, key: PeerKey): Host {
+export function hostOf({ hosts }: MeshModel, key: PeerKey): MeshHost {
   const id = key.slice(0, 12);
   return hosts.get(key) ?? { key, id, name: id, isReachable: false, networks: undefined, cluster: undefined };
 }
 
-export function networkName({ networks }: Mesh, number: number): string {
+export function networkName({ networks }: MeshModel, number: number): string {
   return networks.find((network) => network.number === number)?.name ?? String(number);
 }
 
 /** Returns a snapshot in which these endpoints hold their addresses, whichever containers hold them now. */
-export function withEndpoints(snapshot: Snapshot, endpoints: readonly Endpoint[]): Snapshot {
+export function withEndpoints(snapshot: Snapshot, endpoints: readonly MeshInterface[]): Snapshot {
   const mesh = snapshot.get(meshState);
   const addedAt = (address: string) =>
     endpoints.find(({ addresses, floating = [] }) => addresses.includes(address) || floating.includes(address));
@@ -132,7 +132,7 @@ export function withEndpoints(snapshot: Snapshot, endpoints: readonly Endpoint[]
 }
 
 /** Returns a snapshot in which the host is confined to the networks with these numbers, or is not confined if undefined. */
-export function withConfinement(snapshot: Snapshot, host: PeerKey, networks: Host["networks"]): Snapshot {
+export function withConfinement(snapshot: Snapshot, host: PeerKey, networks: MeshHost["networks"]): Snapshot {
   const mesh = snapshot.get(meshState);
   const hosts = new Map(mesh.hosts).set(host, { ...hostOf(mesh, host), networks });
   return snapshot.with(meshState, { ...mesh, hosts });

@@ -1,19 +1,19 @@
 /** Finds the sender of a connection of which only the source address is known. Pure. */
 import type { PeerKey } from "../../base/host-id.ts";
 import { ipOf, lengthOf, prefixContains } from "../../base/ip.ts";
-import type { Connection } from "./connection.ts";
+import type { DialledConnection } from "./connection.ts";
 import { interfaceFacts } from "./interface-facts.ts";
-import { type Endpoint, hostOf, isInRange, meshState } from "./mesh.ts";
+import { hostOf, isInMeshRange, type MeshInterface, meshState } from "./mesh.ts";
 import { isStop, models } from "./model.ts";
 import { holderOf, isAddressOf, memberAt } from "./routing.ts";
 import type { Snapshot } from "./snapshot.ts";
 
-export type Origin = Pick<Connection, "from" | "source">;
+export type ConnectionOrigin = Pick<DialledConnection, "from" | "source">;
 
 /** Returns the container that has the address on the mesh, or on the runtime's bridge of the snapshot's own host. */
-export function containerAt(snapshot: Snapshot, address: string): Endpoint | undefined {
+export function containerAt(snapshot: Snapshot, address: string): MeshInterface | undefined {
   const mesh = snapshot.get(meshState);
-  if (isInRange(mesh, address)) return mesh.endpointAt(address);
+  if (isInMeshRange(mesh, address)) return mesh.endpointAt(address);
   const containers = snapshot.facts(mesh.self, interfaceFacts)?.containers;
   const behindEgress = containers?.find(({ egressAddresses }) => egressAddresses.includes(address));
   return mesh.endpointAt(behindEgress === undefined ? address : ipOf(behindEgress.addresses[0] ?? ""));
@@ -29,7 +29,7 @@ export function originAt(
   address: string,
   destination: string,
   ownerOf: (address: string) => PeerKey | undefined,
-): Origin {
+): ConnectionOrigin {
   const mesh = snapshot.get(meshState);
   const endpoint = containerAt(snapshot, address);
   if (endpoint !== undefined)
@@ -39,7 +39,7 @@ export function originAt(
     };
   const host = mesh.hostAddressAt(address)?.host;
   if (host !== undefined) return { from: { kind: "host", host }, source: address };
-  if (isInRange(mesh, address)) {
+  if (isInMeshRange(mesh, address)) {
     const stranger = strangerAt(snapshot, address, destination, ownerOf(address) ?? mesh.self);
     // On a network with a LAN port, an address that no record lists belongs to a device of the LAN.
     if (snapshot.get(models).some((model) => model.lanPortOn?.(snapshot, stranger.network)))
@@ -57,7 +57,7 @@ function memberWith(snapshot: Snapshot, address: string): PeerKey | undefined {
 }
 
 /** Describes an address in the mesh's range that no record lists. */
-function strangerAt(snapshot: Snapshot, address: string, destination: string, host: PeerKey): Endpoint {
+function strangerAt(snapshot: Snapshot, address: string, destination: string, host: PeerKey): MeshInterface {
   const mesh = snapshot.get(meshState);
   const [narrowest] = mesh.networks
     .filter(({ subnet }) => prefixContains(subnet, address))

@@ -2,8 +2,8 @@
 import type { DecisionProtocol } from "../../api/decision.ts";
 import { invalidField } from "../../api/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import type { Connection } from "./connection.ts";
-import type { Decision, Outcome } from "./decide.ts";
+import type { DialledConnection } from "./connection.ts";
+import type { Decision, DecisionOutcome } from "./decide.ts";
 import { models } from "./model.ts";
 import type { Snapshot } from "./snapshot.ts";
 
@@ -17,9 +17,9 @@ export interface PortRange {
 }
 
 /** Runs `decide`, and may let the router do other work first. */
-export type PacedDecide = (connection: Connection) => Promise<Decision>;
+export type PacedDecide = (connection: DialledConnection) => Promise<Decision>;
 
-type Ends = Omit<Connection, "protocol" | "port">;
+type Ends = Omit<DialledConnection, "protocol" | "port">;
 
 const portMax = 65_535;
 /** The most ranges of one protocol. It limits the answer's size, because a host may report any number of ports. */
@@ -50,7 +50,7 @@ export async function decidePorts(snapshot: Snapshot, ends: Ends, decide: PacedD
 }
 
 /** Returns the first port of each range, in ascending order. Only the hosts that a packet passes contribute boundaries. */
-async function firstPorts(snapshot: Snapshot, connection: Omit<Connection, "port">, decide: PacedDecide) {
+async function firstPorts(snapshot: Snapshot, connection: Omit<DialledConnection, "port">, decide: PacedDecide) {
   const passed = new Set<PeerKey>();
   const keys = new Map<number, string>();
   // The loop also visits the ports that it adds.
@@ -71,7 +71,7 @@ async function firstPorts(snapshot: Snapshot, connection: Omit<Connection, "port
 }
 
 /** Returns the fields that all ports of a range share. A published range shifts all its ports by the same offset. */
-function keyOf(outcome: Outcome, port: number): unknown {
+function keyOf(outcome: DecisionOutcome, port: number): unknown {
   const { verdict, packet, translatedBy, policies } = outcome;
   const stop = verdict === "allowed" ? undefined : [outcome.reason, outcome.host.key];
   return [verdict, stop, packet.destination, (packet.port ?? port) - port, translatedBy, policies];

@@ -6,13 +6,21 @@ import { bridgeOf, defaultNetwork, egressBridge } from "../../host/devices/netwo
 import { isAllowed } from "../../host/spoofing/allowed-address.ts";
 import { isInternalDevice } from "../../host/underlay/underlay-devices.ts";
 import type { Arrival, Side, Translated } from "./connection.ts";
-import { type ContainerInterface, interfaceFacts, interfaceOf } from "./interface-facts.ts";
-import { type Endpoint, type Host, hostOf, isInRange, type Mesh, meshState, networkName } from "./mesh.ts";
+import { type ContainerInterface, interfaceFacts, interfaceFactsOf } from "./interface-facts.ts";
+import {
+  hostOf,
+  isInMeshRange,
+  type MeshHost,
+  type MeshInterface,
+  type MeshModel,
+  meshState,
+  networkName,
+} from "./mesh.ts";
 import { type Denial, denied, isStop, missingFacts, type Stop, type Unknown } from "./model.ts";
 import type { Snapshot } from "./snapshot.ts";
 
 /** How a container's packet enters its host. */
-export interface Departure extends Pick<Arrival, "entry" | "isSwitched"> {
+export interface HostEntry extends Pick<Arrival, "entry" | "isSwitched"> {
   readonly source: string;
 }
 
@@ -20,19 +28,27 @@ const ofFamily = (addresses: readonly string[], like: string) =>
   addresses.find((address) => familyOf(address) === familyOf(like));
 
 /** Returns the container or host that holds an address on the mesh's bridges. */
-export function holderOf(mesh: Mesh, address: string): Pick<Endpoint, "host" | "network"> | undefined {
+export function holderOf(mesh: MeshModel, address: string): Pick<MeshInterface, "host" | "network"> | undefined {
   return mesh.endpointAt(address) ?? mesh.hostAddressAt(address);
 }
 
 /** Whether a container's packet to this address stays inside its namespace. */
-export function isOwnAddress(snapshot: Snapshot, client: Endpoint, address: string): boolean {
+export function isOwnAddress(snapshot: Snapshot, client: MeshInterface, address: string): boolean {
   const interfaces = snapshot.get(meshState).interfacesOf(client);
-  const addressesOf = (own: Endpoint) => [...own.addresses, ...(interfaceOf(snapshot, own)?.egressAddresses ?? [])];
+  const addressesOf = (own: MeshInterface) => [
+    ...own.addresses,
+    ...(interfaceFactsOf(snapshot, own)?.egressAddresses ?? []),
+  ];
   return isLoopback(address) || interfaces.some((own) => addressesOf(own).includes(address));
 }
 
 /** Returns the denial by which `enforcer` keeps a confined host out of a network, or undefined if the host may use it. */
-export function confinementDenial(mesh: Mesh, host: Host, network: number, enforcer: Host): Denial | undefined {
+export function confinementDenial(
+  mesh: MeshModel,
+  host: MeshHost,
+  network: number,
+  enforcer: MeshHost,
+): Denial | undefined {
   if (host.networks === undefined || host.networks.includes(network)) return undefined;
   const names = host.networks.map((number) => networkName(mesh, number));
   const granted = names.length === 0 ? "no network" : `network ${names.join(" and ")}`;
@@ -45,15 +61,15 @@ export function confinementDenial(mesh: Mesh, host: Host, network: number, enfor
 }
 
 /** Returns the number of the network that an address of the mesh belongs to. */
-export function networkOf(mesh: Mesh, address: string): number {
+export function networkNumberAt(mesh: MeshModel, address: string): number {
   const bySubnet = () => mesh.networks.findLast(({ subnet }) => prefixContains(subnet, address))?.number;
   return holderOf(mesh, address)?.network ?? bySubnet() ?? defaultNetwork;
 }
 
 /** Explains why a container has no way to an address of the mesh. */
-export function separation(mesh: Mesh, client: Endpoint, destination: string): Denial {
+export function separation(mesh: MeshModel, client: MeshInterface, destination: string): Denial {
   const host = hostOf(mesh, client.host);
-  const network = networkOf(mesh, destination);
+  const network = networkNumberAt(mesh, destination);
   const name = networkName(mesh, network);
   const sentence = mesh.interfacesOf(client).some((own) => own.network === network)
     ? `${client.name} has no route to ${destination}, which is in another subnet`
@@ -63,28 +79,33 @@ export function separation(mesh: Mesh, client: Endpoint, destination: string): D
   );
 }
 
-function departureBy(mesh: Mesh, endpoint: Endpoint, destination: string, isSwitched: boolean): Departure | Denial {
+function departureBy(
+  mesh: MeshModel,
+  endpoint: MeshInterface,
+  destination: string,
+  isSwitched: boolean,
+): HostEntry | Denial {
   const source = ofFamily([...endpoint.addresses, ...(endpoint.floating ?? [])], destination);
   if (source !== undefined) return { entry: { kind: "container", endpoint }, source, isSwitched };
   const sentence = `${endpoint.name} has no ${familyOf(destination)} address`;
   return denied("no_address", hostOf(mesh, endpoint.host), sentence, "Use IPv4, or turn IPv6 on for its network");
 }
 
-type KnownInterface = ContainerInterface & { readonly endpoint: Endpoint };
+type KnownInterface = ContainerInterface & { readonly endpoint: MeshInterface };
 
 /** Chooses the interface and the source address with which a container sends to `destination`. */
-export function departureOf(snapshot: Snapshot, client: Endpoint, destination: string): Departure | Stop {
+export function departureOf(snapshot: Snapshot, client: MeshInterface, destination: string): HostEntry | Stop {
   if (client.egressAddress !== undefined)
     return { entry: { kind: "egress", endpoint: client }, source: client.egressAddress, isSwitched: false };
   const mesh = snapshot.get(meshState);
   const interfaces = mesh.interfacesOf(client);
   const all = interfaces.flatMap((endpoint) => {
-    const facts = interfaceOf(snapshot, endpoint);
+    const facts = interfaceFactsOf(snapshot, endpoint);
     return facts === undefined ? [] : { endpoint, ...facts };
   });
   if (destination === linkLocalAddress) return departureBy(mesh, interfaces[0] ?? client, destination, false);
-  const isInMesh = isInRange(mesh, destination);
-  const network = networkOf(mesh, destination);
+  const isInMesh = isInMeshRange(mesh, destination);
+  const network = networkNumberAt(mesh, destination);
   const onLink = onLinkSubnet(mesh, all, destination);
   if (onLink !== undefined)
     return isInMesh && onLink.endpoint.network !== network
@@ -104,31 +125,31 @@ export function departureOf(snapshot: Snapshot, client: Endpoint, destination: s
 }
 
 /** Returns the most specific subnet of a container's interfaces that has the destination. */
-function onLinkSubnet(mesh: Mesh, interfaces: readonly KnownInterface[], destination: string) {
+function onLinkSubnet(mesh: MeshModel, interfaces: readonly KnownInterface[], destination: string) {
   const subnets = interfaces.flatMap(({ endpoint, addresses }) => addresses.map((prefix) => ({ endpoint, prefix })));
   // A single address comes with a route to the mesh: in a routed mesh, and beside Docker's separate networks.
   const hasMeshRoute = (prefix: Prefix) =>
-    prefix === prefixOf(ipOf(prefix)) && familyOf(prefix) === familyOf(destination) && isInRange(mesh, destination);
+    prefix === prefixOf(ipOf(prefix)) && familyOf(prefix) === familyOf(destination) && isInMeshRange(mesh, destination);
   return mostSpecific(subnets, destination) ?? subnets.find(({ prefix }) => hasMeshRoute(prefix));
 }
 
 /** Follows a container's routes for a destination that is in none of its subnets on the mesh. */
 function departureByRoute(
   snapshot: Snapshot,
-  client: Endpoint,
+  client: MeshInterface,
   all: readonly KnownInterface[],
   destination: string,
-): Departure | Stop {
+): HostEntry | Stop {
   const mesh = snapshot.get(meshState);
   const host = hostOf(mesh, client.host);
-  const by = (endpoint: Endpoint) => departureBy(mesh, endpoint, destination, false);
+  const by = (endpoint: MeshInterface) => departureBy(mesh, endpoint, destination, false);
   const egress = ofFamily(
     all.flatMap((own) => own.egressAddresses),
     destination,
   );
   const byEgress =
     egress && ({ entry: { kind: "egress", endpoint: client }, source: egress, isSwitched: false } as const);
-  const byOwnNetwork = (source: string): Departure => {
+  const byOwnNetwork = (source: string): HostEntry => {
     const entry = { kind: "outside", interface: interfaceTowards(snapshot, host.key, source) } as const;
     return { entry, source, isSwitched: false };
   };
@@ -154,13 +175,13 @@ function departureByRoute(
 }
 
 /** Returns the side by which a frame leaves a host's bridge towards the holder of `address`. */
-export function bridgeExit(mesh: Mesh, host: Host, network: number, address: string): Side | Stop {
+export function bridgeExit(mesh: MeshModel, host: MeshHost, network: number, address: string): Side | Stop {
   const holders = mesh.endpointsAt(address).filter((own) => own.network === network);
   const endpoint = holders.find((own) => own.host === host.key) ?? holders[0];
   const holder = endpoint ?? mesh.hostAddressAt(address);
   if (holder?.network !== network)
     return (
-      confinementDenial(mesh, host, networkOf(mesh, address), host) ??
+      confinementDenial(mesh, host, networkNumberAt(mesh, address), host) ??
       denied("no_receiver", host, `nothing on the network ${networkName(mesh, network)} has the address ${address}`)
     );
   if (holder.host !== host.key) return { kind: "mesh", host: hostOf(mesh, holder.host), network };
@@ -201,7 +222,7 @@ export function grantedAt(snapshot: Snapshot, network: number, address: string):
 export function isAddressOf(snapshot: Snapshot, host: PeerKey, address: string): boolean | undefined {
   const mesh = snapshot.get(meshState);
   if (address === linkLocalAddress || isLoopback(address)) return true;
-  if (isInRange(mesh, address) && holderOf(mesh, address) !== undefined)
+  if (isInMeshRange(mesh, address) && holderOf(mesh, address) !== undefined)
     return mesh.hostAddressAt(address)?.host === host;
   return snapshot.facts(host, interfaceFacts)?.addresses.some(({ prefix }) => ipOf(prefix) === address);
 }
@@ -246,7 +267,7 @@ export function hostExit(snapshot: Snapshot, { host, packet: { destination } }: 
   const recorded = mesh.recordedAt?.(host.key, destination);
   if (recorded !== undefined) return { kind: "egress", endpoint: recorded };
   const holder = holderOf(mesh, destination);
-  const isInMesh = isInRange(mesh, destination);
+  const isInMesh = isInMeshRange(mesh, destination);
   const held = snapshot.facts(host.key, interfaceFacts)?.addresses;
   const isExpected = mesh.hostAddressAt(destination)?.host === host.key;
   if (
@@ -268,11 +289,11 @@ export function hostExit(snapshot: Snapshot, { host, packet: { destination } }: 
     ?.containers.find(({ egressAddresses }) => egressAddresses.includes(destination));
   const endpoint = mesh.endpointAt(ipOf(behindEgress?.addresses[0] ?? ""));
   if (endpoint !== undefined) return { kind: "egress", endpoint };
-  return isInMesh ? bridgeExit(mesh, host, networkOf(mesh, destination), destination) : undefined;
+  return isInMesh ? bridgeExit(mesh, host, networkNumberAt(mesh, destination), destination) : undefined;
 }
 
 /** Returns the source address that the host's own packets get on a side, which is also that of masqueraded packets. */
-export function hostSource(snapshot: Snapshot, host: Host, exit: Side, destination: string): string | Stop {
+export function hostSource(snapshot: Snapshot, host: MeshHost, exit: Side, destination: string): string | Stop {
   if (exit.kind === "host") return destination;
   if (exit.kind === "container" || exit.kind === "mesh") {
     const network = exit.kind === "mesh" ? exit.network : exit.endpoint.network;
@@ -291,7 +312,7 @@ export function hostSource(snapshot: Snapshot, host: Host, exit: Side, destinati
   return source ?? denied("no_route", host, `${host.name} has no route to ${destination}`);
 }
 
-function bridgeSource(snapshot: Snapshot, host: Host, network: number, destination: string): string | Stop {
+function bridgeSource(snapshot: Snapshot, host: MeshHost, network: number, destination: string): string | Stop {
   const mesh = snapshot.get(meshState);
   const route = routeTo(snapshot, host.key, destination);
   if (route?.interface === bridgeOf(network) && route.source !== undefined) return route.source;
@@ -314,7 +335,7 @@ function bridgeSource(snapshot: Snapshot, host: Host, network: number, destinati
 }
 
 /** Whether the host reports the address on an interface that leads outside. Undefined without its facts. */
-export function claimsAddress(snapshot: Snapshot, { key }: Host, address: string): boolean | undefined {
+export function claimsAddress(snapshot: Snapshot, { key }: MeshHost, address: string): boolean | undefined {
   return snapshot
     .facts(key, interfaceFacts)
     ?.addresses.some((own) => ipOf(own.prefix) === address && !isInternalDevice(own.interface));
@@ -324,7 +345,7 @@ export function claimsAddress(snapshot: Snapshot, { key }: Host, address: string
  * Returns the member that has an address outside the mesh. A confined host could claim any address to change the
  * verdicts on others' connections, so it counts only at its tunnel's endpoint. So does a host without facts.
  */
-export function memberAt(snapshot: Snapshot, address: string): Host | undefined {
+export function memberAt(snapshot: Snapshot, address: string): MeshHost | undefined {
   const hosts = [...snapshot.get(meshState).hosts.values()];
   return (
     hosts.find((host) => host.networks === undefined && claimsAddress(snapshot, host, address)) ??

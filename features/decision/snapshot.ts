@@ -13,7 +13,7 @@ export class SharedState<Value> {
   }
 
   /** Binds the part to the function that reads it on this host. That function may use other parts. */
-  from(read: (snapshot: Snapshot) => Value): Reading {
+  from(read: (snapshot: Snapshot) => Value): SnapshotReading {
     return { part: this, read };
   }
 }
@@ -34,20 +34,20 @@ export class HostFacts<Value> {
   }
 
   /** Binds the part to the function that reads this host's own facts. */
-  from(read: (snapshot: Snapshot) => Value): Reading {
+  from(read: (snapshot: Snapshot) => Value): SnapshotReading {
     return { part: this, read };
   }
 }
 
-export type Part = SharedState<unknown> | HostFacts<unknown>;
+export type SnapshotPart = SharedState<unknown> | HostFacts<unknown>;
 
-export interface Reading {
-  readonly part: Part;
+export interface SnapshotReading {
+  readonly part: SnapshotPart;
   readonly read: (snapshot: Snapshot) => unknown;
 }
 
 /** Looks up a part. `host` is undefined for shared state. */
-type Lookup = (part: Part, host: PeerKey | undefined) => unknown;
+type Lookup = (part: SnapshotPart, host: PeerKey | undefined) => unknown;
 
 /** An immutable view. The methods `with` and `withFacts` return a changed copy, in O(1). */
 export class Snapshot {
@@ -74,7 +74,7 @@ export class Snapshot {
     return this.#replacing(part, host, value);
   }
 
-  #replacing(replaced: Part, of: PeerKey | undefined, value: unknown): Snapshot {
+  #replacing(replaced: SnapshotPart, of: PeerKey | undefined, value: unknown): Snapshot {
     return new Snapshot((part, host) => (part === replaced && host === of ? value : this.#lookup(part, host)));
   }
 }

@@ -10,7 +10,7 @@ import { answerLabelQuestions, sharingRowsOf } from "./label-answers.ts";
 import { LabelCopies } from "./label-copies.ts";
 import { LabelFetcher } from "./label-fetcher.ts";
 import type { Listings } from "./listing.ts";
-import { Selection } from "./selection.ts";
+import { DiscoverySelection } from "./selection.ts";
 import { ServedNetworks } from "./served-networks.ts";
 import { DiscoveryViews } from "./views.ts";
 
@@ -32,7 +32,7 @@ export class Discovery implements Feature {
   readonly handlers: NonNullable<Feature["handlers"]>;
   readonly served: ServedNetworks;
   readonly listings: Listings;
-  readonly #selection: Selection;
+  readonly #selection: DiscoverySelection;
   readonly #fetcher: LabelFetcher;
   readonly #views: DiscoveryViews;
   readonly #copying: Controller;
@@ -45,7 +45,7 @@ export class Discovery implements Feature {
     // The mesh keeps a host present while its router or this one restarts, so a restart drops no backend.
     const reachable = derived({ present: deps.revisions.present }, () => new Set([deps.self, ...deps.present()]));
     const parts = { ...deps, served, ownRows, copies, fetcher, reachable };
-    const selection = new Selection(parts);
+    const selection = new DiscoverySelection(parts);
     const views = new DiscoveryViews({ ...parts, selection });
     this.served = served;
     this.listings = selection.listings;

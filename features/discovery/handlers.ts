@@ -5,7 +5,7 @@ import type { Handlers } from "../../api/routes.ts";
 import { grantsNetwork } from "../../mesh/members/terms.ts";
 import type { FeatureContext } from "../feature.ts";
 import { isNetworkName, numberOf } from "../networks/network.ts";
-import type { Approval, ServedNetworks } from "./served-networks.ts";
+import type { DiscoveryApproval, ServedNetworks } from "./served-networks.ts";
 import type { DiscoveryViews } from "./views.ts";
 
 interface Deps extends Pick<FeatureContext, "self" | "members" | "peerKeyOf" | "mayUseNetwork" | "confinement"> {
@@ -20,7 +20,7 @@ const isSameName = (a: string, b: string) => a.toLowerCase() === b.toLowerCase()
 
 export function discoveryHandlers(deps: Deps): Pick<Handlers, keyof typeof discoveryRoutes> {
   const { served, views } = deps;
-  const change = async (network: string, approvals: readonly Approval[] | undefined) => {
+  const change = async (network: string, approvals: readonly DiscoveryApproval[] | undefined) => {
     const changed = served.set(network, approvals);
     await deps.applied();
     return changed;
@@ -44,7 +44,7 @@ export function discoveryHandlers(deps: Deps): Pick<Handlers, keyof typeof disco
       const before = served.approvalsOf(network);
       const { approval, warnings } = approvalOf(deps, host, network);
       // The new approval supersedes that of a removed host with the same name.
-      const isSuperseded = (earlier: Approval) => {
+      const isSuperseded = (earlier: DiscoveryApproval) => {
         const { name, state } = views.host(earlier, network);
         return state === "replaced" && isSameName(name, approval.name);
       };

@@ -2,7 +2,7 @@
 import type { PeerKey } from "../../base/host-id.ts";
 import { derived, type Input } from "../../base/input.ts";
 import { grantsNetwork } from "../../mesh/members/terms.ts";
-import { type EndpointRow, idOf, sharedDetailsIn, sharesLabels } from "../containers/endpoint-row.ts";
+import { type EndpointRow, sharedDetailsIn, sharesLabels, visibleContainerId } from "../containers/endpoint-row.ts";
 import type { SharedDetails } from "../containers/shared-labels.ts";
 import { type EndpointsView, type FeatureContext, rowsOf } from "../feature.ts";
 import { writePage } from "./label-page.ts";
@@ -11,7 +11,7 @@ import { writePage } from "./label-page.ts";
 export type SharingRows = Input<ReadonlyMap<string, readonly EndpointRow[]>>;
 
 export function sharingRowsOf(table: EndpointsView<EndpointRow>): SharingRows {
-  return derived({ rows: rowsOf(table) }, ({ rows }) => Map.groupBy(rows.filter(sharesLabels), idOf));
+  return derived({ rows: rowsOf(table) }, ({ rows }) => Map.groupBy(rows.filter(sharesLabels), visibleContainerId));
 }
 
 /** Returns the details of one of this host's containers, if it has an interface on a network that `counts` accepts. */

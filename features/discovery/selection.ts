@@ -33,7 +33,7 @@ export interface SelectionDeps extends Pick<FeatureContext, "self" | "revisions"
 
 export type StateOnNetwork = Exclude<DiscoveredContainerView["state"], "other-network">;
 
-export class Selection {
+export class DiscoverySelection {
   readonly wanted: Input<Wanted>;
   readonly listings: Listings;
   /** See `Listing.isKnown`. */

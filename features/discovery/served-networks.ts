@@ -9,14 +9,14 @@ import { jsonIn } from "../../base/json/values.ts";
 import { compare } from "../../base/lists.ts";
 import type { FeatureContext } from "../feature.ts";
 
-export interface Approval {
+export interface DiscoveryApproval {
   readonly key: PeerKey;
   /** The host's name at the time of the approval. Messages use it after the host has left the mesh. */
   readonly name: string;
 }
 
 /** The approvals of each served network, sorted by the network's name. */
-export type Served = ReadonlyMap<string, readonly Approval[]>;
+export type Served = ReadonlyMap<string, readonly DiscoveryApproval[]>;
 
 /** The limits, which docs/reference/limits.md lists too. */
 export const servedNetworksMax = 64;
@@ -44,7 +44,7 @@ export class ServedNetworks implements Input<Served> {
   }
 
   /** @throws DISCOVERY_UNKNOWN if the network is not served */
-  approvalsOf(network: string): readonly Approval[] {
+  approvalsOf(network: string): readonly DiscoveryApproval[] {
     const approvals = this.get().get(network);
     if (approvals !== undefined) return approvals;
     const text = `this host does not serve discovery for the network ${network}. Run weave discovery add ${network}`;
@@ -55,7 +55,7 @@ export class ServedNetworks implements Input<Served> {
    * Serves the network with these approvals, or stops serving it. Returns false if it was already so.
    * @throws DISCOVERY_REFUSED, STORE_FULL
    */
-  set(network: string, approvals: readonly Approval[] | undefined): boolean {
+  set(network: string, approvals: readonly DiscoveryApproval[] | undefined): boolean {
     if (isDeepStrictEqual(approvals, this.get().get(network))) return false;
     const refusal = (text: string) => apiError("DISCOVERY_REFUSED", text, { network });
     if (!this.get().has(network) && this.get().size >= servedNetworksMax)

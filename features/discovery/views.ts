@@ -12,15 +12,15 @@ import { numberOf } from "../networks/network.ts";
 import type { SharingRows } from "./label-answers.ts";
 import { bytesPerHostMax, type LabelCopies } from "./label-copies.ts";
 import type { LabelFetcher } from "./label-fetcher.ts";
-import type { Selection, StateOnNetwork } from "./selection.ts";
-import type { Approval, ServedNetworks } from "./served-networks.ts";
+import type { DiscoverySelection, StateOnNetwork } from "./selection.ts";
+import type { DiscoveryApproval, ServedNetworks } from "./served-networks.ts";
 
-export interface ViewDeps extends Pick<FeatureContext, "self" | "members" | "mayUseNetwork" | "confinement"> {
+export interface DiscoveryViewDeps extends Pick<FeatureContext, "self" | "members" | "mayUseNetwork" | "confinement"> {
   readonly networks: Pick<Networks, "find">;
   /** The directory that has a subdirectory for each served network. */
   readonly socketsDirectory: string;
   readonly served: ServedNetworks;
-  readonly selection: Selection;
+  readonly selection: DiscoverySelection;
   readonly ownRows: SharingRows;
   readonly copies: Pick<LabelCopies, "isFull">;
   readonly fetcher: Pick<LabelFetcher, "overdue">;
@@ -30,9 +30,9 @@ export interface ViewDeps extends Pick<FeatureContext, "self" | "members" | "may
 const overLimit = `have reached the limit of ${bytesPerHostMax / 1_024 / 1_024} MiB, so further containers are not listed. Remove ${shareLabel} from some of them`;
 
 export class DiscoveryViews {
-  readonly #deps: ViewDeps;
+  readonly #deps: DiscoveryViewDeps;
 
-  constructor(deps: ViewDeps) {
+  constructor(deps: DiscoveryViewDeps) {
     this.#deps = deps;
   }
 
@@ -54,7 +54,7 @@ export class DiscoveryViews {
     };
   }
 
-  host({ key, name: approvedAs }: Approval, network: string): ApprovedHostView {
+  host({ key, name: approvedAs }: DiscoveryApproval, network: string): ApprovedHostView {
     const { members, mayUseNetwork, reachable } = this.#deps;
     const { hosts } = members();
     const { name = approvedAs, state = "ejected" } = hosts.find(({ peer }) => peer === key) ?? {};

@@ -7,7 +7,7 @@
 import type { Answer, Question, SrvAnswer, StringAnswer } from "dns-packet";
 import { familyOf, type Ip, parseIp } from "../../base/ip.ts";
 import { type Random, shuffled } from "../../base/random.ts";
-import { type NameRecord, type Names, recordsMax } from "./name-index.ts";
+import { type NameRecord, recordsMax, type VisibleNames } from "./name-index.ts";
 import { isShortTasksName } from "./tasks-name.ts";
 
 export interface Zone {
@@ -33,7 +33,7 @@ export interface OwnAnswer {
  */
 export function answerTo(
   { name: asked, type }: Question,
-  index: Names,
+  index: VisibleNames,
   zone: Zone,
   random: Random,
 ): OwnAnswer | undefined {
@@ -92,7 +92,7 @@ export function authorityOf({ domain, ttl }: Zone): Answer {
  * Answers an SRV query. For `_http._tcp.web.weave.internal` the answer has the service's port, and the additional
  * section has the addresses of `web.weave.internal`.
  */
-function serviceAnswer(asked: string, whole: string, index: Names, zone: Zone, random: Random): OwnAnswer {
+function serviceAnswer(asked: string, whole: string, index: VisibleNames, zone: Zone, random: Random): OwnAnswer {
   const [first = "", second = "", ...rest] = whole.split(".");
   const service = `${first}.${second}`;
   const target = rest.join(".");

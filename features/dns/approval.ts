@@ -9,7 +9,7 @@ import { apiError } from "../../api/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import type { DirectoryEntry } from "../containers/directory.ts";
-import { nameOf, nameOfHost, outsideName } from "../containers/dns-name.ts";
+import { nameOfHost, normalizeDnsName, outsideName } from "../containers/dns-name.ts";
 import { exposedOwner, hostsPrefix } from "../containers/owners.ts";
 import { SharedValue } from "../shared-value.ts";
 import type { Level, NameRecord } from "./name-index.ts";
@@ -18,7 +18,7 @@ import type { Level, NameRecord } from "./name-index.ts";
 export const reservedOwner = `${hostsPrefix}reserved`;
 
 /** Facts about the host that publishes a name. */
-export interface Publisher {
+export interface NamePublisher {
   readonly isAdmin: boolean;
   /** Whether an admin has confined the host to separate networks, so that it may not use the default network. */
   readonly isConfined: boolean;
@@ -32,7 +32,7 @@ export const nameApprovals = new SharedValue({ name: "name/KEY/NAME", restricts:
 /** Returns an approval's key. It has `:` in place of `*`, which keys cannot contain. No DNS name contains `:`. */
 export const approvalKey = (host: PeerKey, name: string) => ({ host, id: name.replace("*", ":") });
 /** Converts the id in an approval's key back to the DNS name. Returns undefined if that is not a valid name. */
-export const approvedName = (id: string): string | undefined => nameOf(id.replace(":", "*"));
+export const approvedName = (id: string): string | undefined => normalizeDnsName(id.replace(":", "*"));
 
 /**
  * Returns the names of a directory entry that DNS servers accept, each with its accepted addresses. A wildcard for the
@@ -42,7 +42,7 @@ export const approvedName = (id: string): string | undefined => nameOf(id.replac
 export function countedNames(
   entry: DirectoryEntry,
   domain: string,
-  { isAdmin, isConfined, hasApproval }: Publisher,
+  { isAdmin, isConfined, hasApproval }: NamePublisher,
 ): readonly Omit<NameRecord, "isAway">[] {
   const { host, id: owner, network, isUnhealthy, isStopping } = entry;
   const common = { host, owner, network, isUnhealthy, isStopping, isConfined };
@@ -90,9 +90,9 @@ export function reservationOf(host: PeerKey, name: string, domain: string): Name
  * @param publisher the publishing host. Its `owns` returns undefined for an address outside the mesh
  * @param host the id of the publishing host, for the message
  */
-export function refusalOf(
+export function nameRefusal(
   { name, addresses }: Pick<NameRecord, "name" | "addresses">,
-  publisher: Publisher & { owns(address: string): boolean | undefined },
+  publisher: NamePublisher & { owns(address: string): boolean | undefined },
   host: string,
 ): Error | undefined {
   const foreign = addresses.find((address) => publisher.owns(address) === false);
@@ -112,7 +112,7 @@ export function refusalOf(
  * Builds the warning for a host whose name record `loser` is overridden by `winner`.
  * @param host the name of the host that published the overriding record
  */
-export function lossOf(loser: NameRecord, winner: NameRecord, host: string): string {
+export function overriddenNameWarning(loser: NameRecord, winner: NameRecord, host: string): string {
   const { level, addresses } = winner;
   const loss = `the name ${loser.name} does not lead to ${loser.addresses.join(" and ")}`;
   if (winner.owner === reservedOwner)
@@ -125,7 +125,7 @@ export function lossOf(loser: NameRecord, winner: NameRecord, host: string): str
 }
 
 /** Whether a name in the mesh's domain needs an admin's approval. `outside` lists its addresses outside the mesh. */
-export function needsAdmin(name: string, outside: readonly string[]): boolean {
+export function nameNeedsApproval(name: string, outside: readonly string[]): boolean {
   return isWildcard(name) || outside.length > 0;
 }
 

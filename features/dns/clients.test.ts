@@ -6,7 +6,7 @@ import type { Prefix } from "../../base/ip.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import { inSandbox, rowOf } from "../containers/testing/memory-mesh.ts";
-import { clientsOf, networkAt, networksOf } from "./clients.ts";
+import { clientNetworkAt, clientsOf, networksOf } from "./clients.ts";
 
 const [back, front] = [9, 4];
 const names = new Map([
@@ -37,7 +37,7 @@ test.each([
         expect(networksOf(clients, "site")).toEqual(order);
         for (const network of joined) {
           expect(networksOf(clients, `10.44.${network}.2`)).toEqual(order);
-          expect(networkAt(clients, `10.44.${network}.2`)).toBe(network);
+          expect(clientNetworkAt(clients, `10.44.${network}.2`)).toBe(network);
         }
       }),
     );

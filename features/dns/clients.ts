@@ -19,7 +19,7 @@ export interface Subnet {
 /** A container's interface, as the DNS server needs it. */
 export type ClientRow = Attachment & Pick<EndpointRow, "dnsServers">;
 
-export interface Clients {
+export interface DnsClients {
   /** Each container's networks in DNS search order, keyed by each of its addresses and by its Docker sandbox id. */
   readonly containers: ReadonlyMap<string, readonly number[]>;
   /** The containers' interfaces, keyed by each of their addresses. */
@@ -35,7 +35,11 @@ export interface Clients {
 
 type NameOfNetwork = (network: number) => string | undefined;
 
-export function clientsOf(attached: readonly ClientRow[], subnets: readonly Subnet[], nameOf: NameOfNetwork): Clients {
+export function clientsOf(
+  attached: readonly ClientRow[],
+  subnets: readonly Subnet[],
+  nameOf: NameOfNetwork,
+): DnsClients {
   const containers = new Map<string, readonly number[]>();
   // An interface of `weave attach` has no sandbox, but the other interfaces of its container may.
   const sandboxes = new Map(attached.filter(sandboxOf).map((row) => [dockerPartOf(row)?.container, sandboxOf(row)]));
@@ -59,7 +63,7 @@ export function searchOrder(
 }
 
 /** The network that an address is on. Addresses outside the mesh count as the default network's. */
-export function networkAt(clients: Clients, address: string): number {
+export function clientNetworkAt(clients: DnsClients, address: string): number {
   return clients.addresses.get(address)?.network ?? (networksOf(clients, address)[0] as number);
 }
 
@@ -67,7 +71,7 @@ export function networkAt(clients: Clients, address: string): number {
  * Returns the networks whose names a client sees, in the order in which they are searched.
  * @param client the client's source address, or the id of its Docker sandbox
  */
-export function networksOf({ containers, subnets }: Clients, client: string): readonly number[] {
+export function networksOf({ containers, subnets }: DnsClients, client: string): readonly number[] {
   return (
     containers.get(client) ?? [subnets.find(({ range }) => prefixContains(range, client))?.network ?? defaultNetwork]
   );

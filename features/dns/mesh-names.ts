@@ -29,14 +29,14 @@ import {
   approvalKey,
   approvedName,
   countedNames,
-  lossOf,
+  type NamePublisher,
   nameApprovals,
-  needsAdmin,
-  type Publisher,
-  refusalOf,
+  nameNeedsApproval,
+  nameRefusal,
+  overriddenNameWarning,
   reservationOf,
 } from "./approval.ts";
-import { type Clients, clientsOf, networkAt, searchOrder } from "./clients.ts";
+import { clientNetworkAt, clientsOf, type DnsClients, searchOrder } from "./clients.ts";
 import type { NameRecord } from "./name-index.ts";
 import type { DnsPaths, DnsPlatform } from "./platform.ts";
 import { ResolvedNames } from "./resolved-names.ts";
@@ -112,7 +112,7 @@ export class MeshNames {
   readonly #approvals: ReturnType<typeof nameApprovals.on>;
   /** The records in the index that reserve approved names, by host and name. */
   #reservations = new Map<string, NameRecord>();
-  readonly #clients: Input<Clients>;
+  readonly #clients: Input<DnsClients>;
   /** Returns the name of the network with this number. */
   readonly networkName = (number: number) =>
     number === defaultNetwork ? defaultNetworkName : this.#deps.networks.find(number)?.name;
@@ -202,7 +202,7 @@ export class MeshNames {
 
   /** The network that an address is on. Addresses outside the mesh count as the default network's. */
   networkAt(address: string): number {
-    return networkAt(this.#clients.get(), address);
+    return clientNetworkAt(this.#clients.get(), address);
   }
 
   /**
@@ -280,7 +280,7 @@ export class MeshNames {
     // DNS servers stop accepting a name that this host published as an admin when the host loses the admin role.
     const refused = entries.flatMap(({ names, outside }) =>
       names
-        .filter(({ name }) => name.endsWith(`.${domain}`) && needsAdmin(name, outside))
+        .filter(({ name }) => name.endsWith(`.${domain}`) && nameNeedsApproval(name, outside))
         .flatMap(({ name }) => this.refusalOf(name, outside)?.message ?? []),
     );
     return [...unserved, ...unapproved, ...new Set(refused), ...this.#lossesOf(entries)];
@@ -339,7 +339,7 @@ export class MeshNames {
         `cannot name ${ungranted}: this host is confined to other networks. weave host ls lists them`,
       );
     const owns = (address: string) => this.#deps.ipam().addressOwners?.isOwner(self, address);
-    return refusalOf({ name, addresses }, { ...this.#publisher(self), owns }, this.#hostView(self).id);
+    return nameRefusal({ name, addresses }, { ...this.#publisher(self), owns }, this.#hostView(self).id);
   }
 
   /** Lets a host publish this name as a wildcard, or with addresses outside the mesh. @throws NOT_AN_ADMIN */
@@ -356,7 +356,7 @@ export class MeshNames {
     const outside = addresses.filter(
       (address) => this.#deps.ipam().addressOwners?.isOwner(self, address) === undefined,
     );
-    if (isAdmin(self) && needsAdmin(name, outside)) await this.approve(self, name);
+    if (isAdmin(self) && nameNeedsApproval(name, outside)) await this.approve(self, name);
   }
 
   /** If this host is an admin and no longer publishes the name, withdraws the approval of the name for this host. */
@@ -474,7 +474,7 @@ export class MeshNames {
       .filter((record) => record.name === (name ?? record.name));
     return records.flatMap((record) => {
       const winner = this.server.index.winnerOver(record);
-      return winner === undefined ? [] : lossOf(record, winner, this.#hostView(winner.host).name);
+      return winner === undefined ? [] : overriddenNameWarning(record, winner, this.#hostView(winner.host).name);
     });
   }
 
@@ -491,7 +491,7 @@ export class MeshNames {
     return !this.#deps.mayUseNetwork(host, defaultNetwork);
   }
 
-  #publisher(host: PeerKey): Publisher {
+  #publisher(host: PeerKey): NamePublisher {
     return {
       isConfined: this.#isConfined(host),
       isAdmin: this.#deps.isAdmin(host),
@@ -499,7 +499,7 @@ export class MeshNames {
     };
   }
 
-  #clientsAmong(rows: readonly Attachment[]): Clients {
+  #clientsAmong(rows: readonly Attachment[]): DnsClients {
     const { ipv6Prefix } = this.#deps.ipam();
     const subnets = this.#deps.networks
       .usedHere()

@@ -32,7 +32,7 @@ export interface NameRecord extends Pick<RecordEntry, "network" | "addresses" | 
 type Name = RecordEntry["names"][number];
 
 /** The part of the index that one client sees. */
-export interface Names {
+export interface VisibleNames {
   /**
    * Returns the records of a name, or undefined if the name does not exist. A wildcard matches the names below its
    * parent that do not exist themselves (RFC 4592). `tasks.NAME` has a copy of every replica of NAME.
@@ -173,7 +173,7 @@ export class NameIndex {
    * separate networks) has published the name comes after the others.
    * @param used collects the hosts whose records the look-ups return
    */
-  seenFrom(networks: readonly number[], used?: Set<PeerKey>): Names {
+  seenFrom(networks: readonly number[], used?: Set<PeerKey>): VisibleNames {
     const noted = <Found extends readonly NameRecord[] | undefined>(records: Found) => {
       for (const { host } of records ?? []) used?.add(host);
       return records;

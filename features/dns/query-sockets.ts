@@ -19,7 +19,7 @@ export interface Timing {
   readonly resendMs?: Millis;
 }
 
-export interface Exchange {
+export interface DnsExchange {
   /** The server's IP address. */
   readonly server: string;
   readonly port: number;
@@ -41,7 +41,7 @@ export class QuerySockets {
   }
 
   /** Sends a query. Resolves with the response, or with undefined after an error or the timeout. Rejects if `open` throws. */
-  exchange(exchange: Exchange): Promise<Buffer | undefined> {
+  exchange(exchange: DnsExchange): Promise<Buffer | undefined> {
     return new Promise((resolve) => {
       const idle = this.#idle.pop();
       const socket = idle?.isOpen ? idle : new QuerySocket(this.#open(), this.#timing);
@@ -68,7 +68,7 @@ export class QuerySockets {
 }
 
 interface Pending {
-  readonly exchange: Exchange;
+  readonly exchange: DnsExchange;
   readonly onEnd: (response: Buffer | undefined) => void;
   readonly resending: NodeJS.Timeout | undefined;
 }
@@ -91,7 +91,7 @@ class QuerySocket {
   }
 
   /** Connects the socket, which gives it a new port, and sends the query. Calls `onEnd` once. */
-  begin(exchange: Exchange, onEnd: Pending["onEnd"]): void {
+  begin(exchange: DnsExchange, onEnd: Pending["onEnd"]): void {
     const resending = this.#resendMs === undefined ? undefined : setInterval(() => this.#send(), this.#resendMs);
     this.#pending = { exchange, onEnd, resending };
     this.#timeout.refresh();

@@ -11,7 +11,7 @@ import { type Input, Revision } from "../../base/input.ts";
 import { parseIp } from "../../base/ip.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Clock, Millis } from "../../base/time.ts";
-import { type Attachment, identityOf } from "../../host/containers/attachment.ts";
+import { type Attachment, sharedContainerId } from "../../host/containers/attachment.ts";
 import type { JournalFiles } from "../../host/files/journal-files.ts";
 import { Resolutions, type Resolved, resolutionsMax } from "./resolutions.ts";
 
@@ -38,7 +38,7 @@ export class ResolvedNames {
   readonly revision: Input<number> = this.#revision;
   readonly #files: JournalFiles;
   readonly #clock: Pick<Clock, "now">;
-  /** The journal of each container, keyed by the result of `identityOf`. */
+  /** The journal of each container, keyed by the result of `sharedContainerId`. */
   readonly #journals = new Map<string, Journal>();
 
   /** Reads the journals of the previous router. */
@@ -51,7 +51,7 @@ export class ResolvedNames {
         .split("\n")
         .slice(0, -1)
         .flatMap((line) => parseLine(line) ?? []);
-      const journal = this.#journalOf(identity);
+      const journal = this.#ensureJournal(identity);
       for (const response of responses) journal.resolutions.record(clock.now(), response);
       journal.resolutions.overflowedAt = undefined;
       journal.written = responses.reduce((sum, { addresses }) => sum + addresses.length, 0);
@@ -63,22 +63,22 @@ export class ResolvedNames {
    * stopped, and starting it again does not restore them.
    */
   of(container: Container): Pick<Resolutions, "all" | "revision" | "retain" | "overflowedAt"> {
-    const journal = this.#journals.get(identityOf(container));
+    const journal = this.#journals.get(sharedContainerId(container));
     return journal === undefined || journal.endedAt !== undefined ? none : journal.resolutions;
   }
 
   /**
    * Returns the names that resolved to this address for the container, the latest first.
-   * @param containerId the result of `idOf` for the container's endpoint rows
+   * @param containerId the result of `visibleContainerId` for the container's endpoint rows
    */
   namesOf(containerId: string, address: string): readonly string[] {
-    return this.#journals.get(identityOf({ containerId }))?.resolutions.namesOf(address) ?? [];
+    return this.#journals.get(sharedContainerId({ containerId }))?.resolutions.namesOf(address) ?? [];
   }
 
   record(container: Container, response: Resolved): void {
-    const identity = identityOf(container);
+    const identity = sharedContainerId(container);
     if (this.#journals.get(identity)?.endedAt !== undefined) this.#journals.delete(identity);
-    const journal = this.#journalOf(identity);
+    const journal = this.#ensureJournal(identity);
     if (!journal.resolutions.record(this.#clock.now(), response)) return;
     this.#revision.advance();
     try {
@@ -90,7 +90,7 @@ export class ResolvedNames {
 
   /** Marks the journals of all containers that are not in the list as ended, and deletes their files. */
   keepOnly(containers: readonly Container[]): void {
-    const present = new Set(containers.map(identityOf));
+    const present = new Set(containers.map(sharedContainerId));
     for (const [identity, journal] of this.#journals) {
       if (present.has(identity) || journal.endedAt !== undefined) continue;
       journal.endedAt = this.#clock.now();
@@ -120,7 +120,7 @@ export class ResolvedNames {
     } else this.#files.append(identity, lineOf(response));
   }
 
-  #journalOf(identity: string): Journal {
+  #ensureJournal(identity: string): Journal {
     return getOrCreate(this.#journals, identity, () => ({ resolutions: new Resolutions(), written: 0 }));
   }
 }

@@ -19,7 +19,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { type Random, shuffled } from "../../base/random.ts";
 import { answerTo, answerWith, authorityOf, type OwnAnswer, withoutDomain, type Zone } from "./answer.ts";
 import type { LocalLookUp } from "./local-names.ts";
-import type { NameIndex, Names } from "./name-index.ts";
+import type { NameIndex, VisibleNames } from "./name-index.ts";
 import { isPlainQuery, numberedAs, queriedName, questionEnd } from "./query.ts";
 import { withoutTasks } from "./tasks-name.ts";
 
@@ -32,7 +32,7 @@ export type Response =
 
 /** Changes the names for the sender of one query. Services use it to put their address in place of the replicas'. */
 export interface NamesOverlay {
-  over(names: Names): Names;
+  over(names: VisibleNames): VisibleNames;
   /** Whether a look-up has met a name whose records depend on the sender. The response is then not cached. */
   readonly isUsed: boolean;
   /** Set by a look-up if the response must wait for this function, and then be built again. */

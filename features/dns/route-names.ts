@@ -4,7 +4,7 @@
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
-import { nameOf } from "../containers/dns-name.ts";
+import { normalizeDnsName } from "../containers/dns-name.ts";
 import { routeOwner } from "../containers/owners.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { SharingDeps } from "../shared-value.ts";
@@ -53,7 +53,7 @@ export class RouteNames {
 
   /** Builds a name record. Returns undefined if the name is invalid or is a wildcard for the mesh's whole domain. */
   #recordOf(host: PeerKey, relativeName: string, address: string): NameRecord | undefined {
-    const name = relativeName === "*" ? undefined : nameOf(`${relativeName}.${this.#deps.domain}`);
+    const name = relativeName === "*" ? undefined : normalizeDnsName(`${relativeName}.${this.#deps.domain}`);
     if (name === undefined) return undefined;
     const common = { host, owner: routeOwner, network: defaultNetwork, isAway: false };
     return { ...common, name, addresses: [address], level: "approved" };

@@ -72,7 +72,7 @@ export interface SandboxHandlers {
   connection(connection: Socket): void;
 }
 
-export class Sandbox {
+export class SandboxResolver {
   /** The path of the container's network namespace. */
   netns: string;
   /** The sockets in that namespace from which UDP queries are forwarded to Docker's resolver. */

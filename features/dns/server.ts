@@ -10,7 +10,7 @@ import { type Attachment, sandboxOf } from "../../host/containers/attachment.ts"
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import { answerTo, withoutDomain, type Zone } from "./answer.ts";
 import { ClientQuota } from "./client-quota.ts";
-import { type ClientRow, type Clients, networksOf } from "./clients.ts";
+import { type ClientRow, type DnsClients, networksOf } from "./clients.ts";
 import { LocalNames } from "./local-names.ts";
 import { type IndexDeps, NameIndex } from "./name-index.ts";
 import { isPlainQuery, queriedHostName, queriedName } from "./query.ts";
@@ -55,7 +55,7 @@ interface Deps extends Pick<IndexDeps, "networkName">, Pick<QueryHandler, "isOfM
   readonly openTransport: (handler: QueryHandler) => DnsTransport;
   /** Called with the hosts whose name records were used in recent responses, in random order. */
   readonly onUse: (hosts: readonly PeerKey[]) => void;
-  readonly clients: () => Clients;
+  readonly clients: () => DnsClients;
   readonly resolvedNames: ResolvedNames;
 }
 

@@ -15,8 +15,8 @@ import { ClientQuota } from "./client-quota.ts";
 import { DatagramSocket } from "./datagram-socket.ts";
 import { FairQueue } from "./fair-queue.ts";
 import { isPlainQuery } from "./query.ts";
-import { heartbeatEveryMs, Sandbox, sendHeartbeat } from "./sandbox.ts";
-import { FrameReader, framed } from "./stream.ts";
+import { heartbeatEveryMs, SandboxResolver, sendHeartbeat } from "./sandbox.ts";
+import { DnsFrameReader, framed } from "./stream.ts";
 import type { Asked, DnsTransport, Listening, QueryHandler } from "./transport.ts";
 import { Upstream, type Via } from "./upstream.ts";
 
@@ -33,7 +33,7 @@ export class SocketTransport implements DnsTransport {
   /** For each address on which the server listens, the function that closes the sockets at that address. */
   readonly #open = new Map<string, () => void>();
   /** The Docker containers that are served inside their own network namespaces, by sandbox id. */
-  readonly #sandboxes = new Map<string, Sandbox>();
+  readonly #sandboxes = new Map<string, SandboxResolver>();
   #heartbeat: NodeJS.Timeout | undefined;
   readonly #connections = new ClientQuota(connectionsMax);
   /** Serializes the queries of all TCP connections. */
@@ -88,7 +88,7 @@ export class SocketTransport implements DnsTransport {
       present.netns = netns;
       return present.diversions();
     }
-    const sandbox = new Sandbox(this.#held, netns, identity, {
+    const sandbox = new SandboxResolver(this.#held, netns, identity, {
       datagram: (query, send) => this.admit({ query, isStream: false, client: id, isInSandbox: true, send }),
       connection: (connection) => this.#serve(connection, id),
     });
@@ -182,7 +182,7 @@ export class SocketTransport implements DnsTransport {
    * query. That lets other connections and UDP clients be served in between.
    */
   async #read(connection: Socket, client: string): Promise<void> {
-    const reader = new FrameReader();
+    const reader = new DnsFrameReader();
     const send = (response: Uint8Array) => {
       if (connection.writableLength > unreadBytesMax) connection.destroy();
       if (connection.writable) connection.write(framed(response));

@@ -7,7 +7,7 @@ export function framed(message: Uint8Array): Buffer {
   return Buffer.concat([length, message]);
 }
 
-export class FrameReader {
+export class DnsFrameReader {
   readonly #unread = new ByteQueue();
 
   /**

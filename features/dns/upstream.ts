@@ -14,8 +14,8 @@ import { ClientQuota } from "./client-quota.ts";
 import { newDatagramSocket } from "./datagram-socket.ts";
 import { numberedAs, passedOn, questionEnd } from "./query.ts";
 import { QuerySockets } from "./query-sockets.ts";
-import { connectIn, dockersPatienceMs, type Sandbox } from "./sandbox.ts";
-import { FrameReader, framed } from "./stream.ts";
+import { connectIn, dockersPatienceMs, type SandboxResolver } from "./sandbox.ts";
+import { DnsFrameReader, framed } from "./stream.ts";
 import { uncached } from "./uncached.ts";
 
 const port = 53;
@@ -39,7 +39,7 @@ export interface Via {
   /** The address of a Kubernetes cluster's DNS server. */
   readonly server?: string | undefined;
   /** The container in whose network namespace the query is sent to Docker's resolver. */
-  readonly sandbox?: Pick<Sandbox, "netns" | "querySockets"> | undefined;
+  readonly sandbox?: Pick<SandboxResolver, "netns" | "querySockets"> | undefined;
   /** The servers of Docker's option `--dns`. */
   readonly chosen?: readonly string[] | undefined;
 }
@@ -160,7 +160,7 @@ function askByUdp(sockets: QuerySockets, server: string, query: Buffer): Promise
 function askByTcp(server: string, query: Buffer, netns?: string): Promise<Buffer | undefined> {
   return new Promise((resolve) => {
     const socket = netns === undefined ? connect(port, server) : new Socket({ fd: connectIn(netns, true) });
-    const reader = new FrameReader();
+    const reader = new DnsFrameReader();
     const end = (response: Buffer | undefined) => {
       socket.destroy();
       resolve(response);

@@ -20,12 +20,12 @@ import type { EgressInterface } from "../../host/containers/attachment.ts";
 import { egressBridge } from "../../host/devices/network-devices.ts";
 import type { DockerApi, Subscription } from "../../host/runtimes/docker.ts";
 import {
+  type DockerListEntry,
   isHealthy,
-  type ListedContainer,
-  labelsIn,
-  type Membership,
+  type NetworkMembership,
   parseInspected,
   parseListed,
+  runtimeLabelsIn,
   type Sent,
   type SentInspection,
 } from "../../host/runtimes/runtime-container.ts";
@@ -45,7 +45,13 @@ import { numberOf } from "../networks/network.ts";
 import { inNetworkOrder } from "../networks/network-order.ts";
 import type { Release } from "./address-order.ts";
 import { DaemonFiles, type FileReader } from "./daemon-files.ts";
-import { type DockerNetwork, findNetwork, isWeaves, KnownNetworks, parseNetwork } from "./known-networks.ts";
+import {
+  type DockerNetwork,
+  findNetwork,
+  isWeaveNetwork,
+  KnownNetworks,
+  parseDockerNetwork,
+} from "./known-networks.ts";
 import { StopSignals } from "./stop-signals.ts";
 import { serversAskedInside, withoutLoopback } from "./upstream-servers.ts";
 
@@ -73,7 +79,7 @@ export interface StartingContainer extends ContainerSpec {
 /** A container as it was last inspected. */
 export interface KnownContainer extends ExaminedContainer {
   /** The container's networks whose driver is not weave. */
-  readonly ownMemberships: readonly Membership[];
+  readonly ownMemberships: readonly NetworkMembership[];
 }
 
 /** Receives the starts of the containers that have a label, on any network. */
@@ -295,7 +301,7 @@ export class DockerAdapter implements RuntimeAdapter {
     const container = parseInspected(JSON.parse(answer.text) as SentInspection);
     const networks = await this.networks.including(container.networks.map(({ network }) => network));
     const joined = joinedBy(container, networks);
-    const ownMemberships = joined.filter(({ on }) => !isWeaves(on));
+    const ownMemberships = joined.filter(({ on }) => !isWeaveNetwork(on));
     const known = { ...container, ownMemberships, isOnWeave: container.networks.length > ownMemberships.length };
     this.#containers.set(id, known);
     for (const inspected of this.#inspectionWatchers) inspected(known);
@@ -344,7 +350,7 @@ export class DockerAdapter implements RuntimeAdapter {
    * Lists running and stopped containers. The request does not block on a starting container. Returns undefined if
    * Docker does not answer.
    */
-  async listContainers(filters: object, timeoutMs: Millis): Promise<readonly ListedContainer[] | undefined> {
+  async listContainers(filters: object, timeoutMs: Millis): Promise<readonly DockerListEntry[] | undefined> {
     const path = `/containers/json?all=1&filters=${encodeURIComponent(JSON.stringify(filters))}`;
     return (await this.#read<ContainerInfo[]>(path, timeoutMs))?.map(parseListed);
   }
@@ -357,7 +363,7 @@ export class DockerAdapter implements RuntimeAdapter {
     const known = this.#imageLabels.get(image);
     if (known !== undefined) return known;
     const inspected = await this.#read<ImageInspectInfo>(`/images/${encodeURIComponent(image)}/json`, busyMs);
-    const labels = inspected && labelsIn(inspected.Config?.Labels);
+    const labels = inspected && runtimeLabelsIn(inspected.Config?.Labels);
     if (labels !== undefined && inspected?.Id === image) setLatest(this.#imageLabels, image, labels, imagesMax);
     return labels;
   }
@@ -377,7 +383,7 @@ export class DockerAdapter implements RuntimeAdapter {
     // network.
     const container = (await this.listContainers({ name: [name] }, this.#patienceMs))?.find((own) => own.name === name);
     if (container === undefined) return undefined;
-    const own = [parseNetwork(network)];
+    const own = [parseDockerNetwork(network)];
     // Read the other networks afresh, because the event about a network that was just recreated may not have arrived
     // yet.
     const networks = container.networks.every((on) => findNetwork(own, on.network)) ? own : await this.networks.read();
@@ -385,7 +391,7 @@ export class DockerAdapter implements RuntimeAdapter {
     const joined = joinedBy(container, networks);
     const spec = specOf(container, joined);
     const [first] = inNetworkOrder(
-      joined.filter(({ on }) => isWeaves(on)),
+      joined.filter(({ on }) => isWeaveNetwork(on)),
       ({ on }) => on.name,
     );
     const given = this.files.dnsServersOf(container.id);
@@ -393,7 +399,7 @@ export class DockerAdapter implements RuntimeAdapter {
     const dnsServers = this.#chosenServers(given);
     const multicastNetwork = spec.isForeign ? undefined : first?.on.id;
     const { isRunning } = container;
-    const joining = { name: String(network.Name), labels: labelsIn(network.Labels) };
+    const joining = { name: String(network.Name), labels: runtimeLabelsIn(network.Labels) };
     return { ...spec, isRunning, resolvers, dnsServers, multicastNetwork, joining };
   }
 
@@ -473,20 +479,20 @@ function releaseOf(version = ""): Release {
   return [major || 0, minor || 0];
 }
 
-type Joined = Membership & { readonly on: DockerNetwork };
+type Joined = NetworkMembership & { readonly on: DockerNetwork };
 
 /**
  * Pairs the container's memberships with their networks. It leaves out removed networks, which a stopped container may
  * still name.
  */
-function joinedBy(container: ListedContainer, networks: readonly DockerNetwork[]): readonly Joined[] {
+function joinedBy(container: DockerListEntry, networks: readonly DockerNetwork[]): readonly Joined[] {
   return container.networks.flatMap((membership) => {
     const on = findNetwork(networks, membership.network);
     return on === undefined ? [] : { ...membership, network: on.name, on };
   });
 }
 
-export function reportedOf({ id, name, labels, image }: ListedContainer): Reported & { readonly runtime: "docker" } {
+export function reportedOf({ id, name, labels, image }: DockerListEntry): Reported & { readonly runtime: "docker" } {
   return { id, name, runtime: "docker", labels, image };
 }
 
@@ -494,8 +500,8 @@ export function reportedOf({ id, name, labels, image }: ListedContainer): Report
  * Builds a container's spec from Docker's list of containers. It lacks what only `inspect` reports: the namespace, the
  * health, the DNS servers and the ports.
  */
-function specOf(container: ListedContainer, joined: readonly Joined[]): ContainerSpec {
-  const others = joined.flatMap(({ on }) => (isWeaves(on) ? [] : on));
+function specOf(container: DockerListEntry, joined: readonly Joined[]): ContainerSpec {
+  const others = joined.flatMap(({ on }) => (isWeaveNetwork(on) ? [] : on));
   return {
     ...reportedOf(container),
     netns: undefined,
@@ -503,7 +509,7 @@ function specOf(container: ListedContainer, joined: readonly Joined[]): Containe
     isInternal: joined.length > 0 && joined.every(({ on }) => on.isInternal),
     isForeign: findNetwork(others, container.firstNetwork ?? "") !== undefined,
     networks: joined
-      .filter(({ on }) => isWeaves(on))
+      .filter(({ on }) => isWeaveNetwork(on))
       .map(({ on, endpoint, priority, aliases }) => {
         return { network: numberOf(on.name), endpoint, priority, names: [container.name, ...aliases] };
       }),

@@ -17,11 +17,11 @@ import { toHex } from "../../base/bytes.ts";
 import { ipOf } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
 import { wrongValue } from "../../base/json/read.ts";
-import { overlaps, rangeOf } from "../../ipam-crdt/range.ts";
-import type { Overlay } from "../containers/overlay.ts";
+import { overlaps, rangeOfCidr } from "../../ipam-crdt/range.ts";
+import type { ContainerOverlay } from "../containers/overlay.ts";
 import { type AddressOwner, dockersPrefix, isDockers, portOf } from "../containers/owners.ts";
-import { refusal, unsupported } from "./error.ts";
-import { isWeaves } from "./known-networks.ts";
+import { dockerRefusal, unsupportedInDocker } from "./error.ts";
+import { isWeaveNetwork } from "./known-networks.ts";
 import type { DockerOverlay } from "./plugin.ts";
 import type { PluginRequest } from "./plugin-request.ts";
 import { leaseKeyOfStarting } from "./starting.ts";
@@ -54,11 +54,13 @@ export async function requestPool(
   if (subnet === undefined) throw wrongValue("Pool", text, "a subnet");
   const range = overlay.range();
   if (!cidrContains(range, subnet.address) || subnet.prefixLength < range.prefixLength) throw outside(subnet, range);
-  const clash = overlay.networks.separate().find((network) => overlaps(rangeOf(network.subnet), rangeOf(subnet)));
-  if (clash !== undefined && formatCidr(clash.subnet) !== formatCidr(subnet) && !isDefault(subnet, overlay)) {
+  const clash = overlay.networks
+    .separate()
+    .find((network) => overlaps(rangeOfCidr(network.subnet), rangeOfCidr(subnet)));
+  if (clash !== undefined && formatCidr(clash.subnet) !== formatCidr(subnet) && !isOnDefaultNetwork(subnet, overlay)) {
     const why = `the subnet ${text} overlaps ${formatCidr(clash.subnet)} of network ${clash.name}`;
     const remedy = "Choose a --subnet, in Compose a `subnet`, that `weave network ls` does not show";
-    throw refusal(`${why}. ${remedy}`);
+    throw dockerRefusal(`${why}. ${remedy}`);
   }
   const id = [formatCidr(subnet), request.SubPool ?? []].flat().join();
   await overlay.pools.begin({ id, subnet }, signal);
@@ -81,7 +83,7 @@ function requestIpv6Pool(text: string | undefined, overlay: DockerOverlay): obje
  * @throws DOCKER_REFUSED
  */
 export function ipv6PoolFor(subnet: Cidr | undefined, overlay: DockerOverlay): string {
-  return subnet === undefined ? "::/0" : ipv6For(subnet, overlay);
+  return subnet === undefined ? "::/0" : derivedIpv6(subnet, overlay);
 }
 
 /**
@@ -108,7 +110,7 @@ function outside(subnet: Cidr, range: Cidr): Error {
   const text =
     `the subnet ${formatCidr(subnet)} is not a part of the mesh's range ${formatCidr(range)}. Use --subnet ${proposed}. ` +
     `In Compose, write \`subnet: ${proposed}\`, and move \`gateway\`, \`ip_range\`, each \`ipv4_address\` and other uses of these addresses into it`;
-  return refusal(text);
+  return dockerRefusal(text);
 }
 
 export async function requestAddress(
@@ -127,10 +129,10 @@ export async function requestAddress(
   const leaseKey = text === undefined ? await leaseKeyOfStarting(overlay, network, options[nameKey]) : undefined;
   const { ipv4, ipv6 } = await allocateOnce(addressRequestOf(text, pool, part), leaseKey, overlay, signal);
   const given = { address: ipv4.address, prefixLength: pool.prefixLength };
-  if (ipv6 !== undefined) overlay.latestIpv6.set(ipv6Pools + id, ipv6For(given, overlay));
+  if (ipv6 !== undefined) overlay.latestIpv6.set(ipv6Pools + id, derivedIpv6(given, overlay));
   // On the network `weave`, return a /32 if separate networks exist. Their subnets lie inside that of `weave`, and
   // Docker refuses an address whose subnet overlaps a route of the container (network-routes.ts).
-  const isSingle = isDefault(ipv4, overlay) && overlay.routes.separateSubnets().length > 0;
+  const isSingle = isOnDefaultNetwork(ipv4, overlay) && overlay.routes.separateSubnets().length > 0;
   return { Address: formatCidr(isSingle ? { ...given, prefixLength: 32 } : given) };
 }
 
@@ -144,11 +146,11 @@ function allocateOnce(
   leaseKey: string | undefined,
   overlay: DockerOverlay,
   signal: AbortSignal,
-): ReturnType<Overlay["allocate"]> {
+): ReturnType<ContainerOverlay["allocate"]> {
   const { calls, containers } = overlay;
   const [wanted] = requested.kind === "exact" ? [requested.address.address] : containers.stored.leasedTo(leaseKey);
   return calls.forAddress(wanted, async () => {
-    const holder = ownerOf(wanted, overlay);
+    const holder = syntheticOwnerOf(wanted, overlay);
     const owner = holder && calls.isPending(holder) ? holder : ownerFor(toHex(overlay.random.bytes(6)));
     const given = await overlay.allocate(owner, requested, signal, leaseKey);
     calls.beginPending(owner);
@@ -162,21 +164,21 @@ function allocateOnce(
  */
 function requestIpv6Address(pool: string, wanted: string | undefined, overlay: DockerOverlay): string {
   const address = overlay.latestIpv6.get(pool);
-  if (address === undefined) throw unsupported("this host has no IPv6 on the mesh", "--ipv6", "`enable_ipv6`");
+  if (address === undefined) throw unsupportedInDocker("this host has no IPv6 on the mesh", "--ipv6", "`enable_ipv6`");
   if (wanted === undefined || wanted === ipOf(address)) return address;
   const why = `a container's IPv6 address follows from its IPv4 address, and would be ${ipOf(address)}`;
-  throw unsupported(why, "--ip6", "`ipv6_address`");
+  throw unsupportedInDocker(why, "--ip6", "`ipv6_address`");
 }
 
 /** Returns the IPv6 subnet or address that is derived from an IPv4 subnet or address. @throws DOCKER_REFUSED */
-export function ipv6For(ipv4: Cidr, overlay: DockerOverlay): string {
+export function derivedIpv6(ipv4: Cidr, overlay: DockerOverlay): string {
   const prefix = overlay.ipv6Prefix();
-  if (prefix === undefined) throw unsupported("the mesh has no IPv6 addresses yet", "--ipv6", "`enable_ipv6`");
+  if (prefix === undefined) throw unsupportedInDocker("the mesh has no IPv6 addresses yet", "--ipv6", "`enable_ipv6`");
   return ipv6Of(prefix, ipv4);
 }
 
 /** Whether an address with its prefix, or a subnet, is that of the network `weave`. */
-export function isDefault(address: Cidr, overlay: Overlay): boolean {
+export function isOnDefaultNetwork(address: Cidr, overlay: ContainerOverlay): boolean {
   return formatCidr(subnetOf(address)) === formatCidr(overlay.subnet());
 }
 
@@ -196,7 +198,7 @@ async function subnetsOf(
   return { pool, part };
 }
 
-function separateNetworkOf(pool: Cidr, overlay: Overlay): string | undefined {
+function separateNetworkOf(pool: Cidr, overlay: ContainerOverlay): string | undefined {
   return overlay.networks.separate().find(({ subnet }) => formatCidr(subnet) === formatCidr(pool))?.name;
 }
 
@@ -207,7 +209,7 @@ function separateNetworkOf(pool: Cidr, overlay: Overlay): string | undefined {
 async function ensureNetworkOf(pool: Cidr, overlay: DockerOverlay, signal: AbortSignal): Promise<void> {
   const isPool = (subnet: Cidr | undefined) => subnet !== undefined && formatCidr(subnet) === formatCidr(pool);
   if (isPool(overlay.subnet()) || separateNetworkOf(pool, overlay) !== undefined) return;
-  const network = (await overlay.adapter.networks.read())?.filter(isWeaves).find(({ subnet }) => isPool(subnet));
+  const network = (await overlay.adapter.networks.read())?.filter(isWeaveNetwork).find(({ subnet }) => isPool(subnet));
   await overlay.ensureNetwork(network?.name, pool, signal);
 }
 
@@ -220,7 +222,7 @@ async function ensureNetworkOf(pool: Cidr, overlay: DockerOverlay, signal: Abort
  */
 export async function releaseAddress(request: PluginRequest, overlay: DockerOverlay): Promise<object> {
   const address = parseIpv4(request.Address ?? "");
-  const owner = ownerOf(address, overlay);
+  const owner = syntheticOwnerOf(address, overlay);
   if (owner === undefined) return {};
   await overlay.calls.awaitPending(owner);
   await overlay.calls.forAddress(address, async () => {
@@ -239,7 +241,7 @@ export function ownerFor(digits: string): AddressOwner {
 }
 
 /** Returns the synthetic owner to which `requestAddress` has allocated the address. */
-export function ownerOf(address: number | undefined, overlay: Overlay): AddressOwner | undefined {
+export function syntheticOwnerOf(address: number | undefined, overlay: ContainerOverlay): AddressOwner | undefined {
   const isIt = (held: Cidr) => held.address === address;
   return overlay.held().find(({ owner, addresses }) => isDockers(owner) && addresses.some(isIt))?.owner;
 }

@@ -7,8 +7,15 @@ import { WeaveError } from "../../base/error.ts";
 import { read } from "../../base/json/read.ts";
 import { isFields } from "../../base/json/values.ts";
 import { addressSpace, releaseAddress, releasePool, requestAddress, requestPool } from "./addresses.ts";
-import { createEndpoint, deleteEndpoint, endpointInfo, inOrder, joinEndpoint, leaveEndpoint } from "./endpoints.ts";
-import { refusal } from "./error.ts";
+import {
+  createEndpoint,
+  deleteEndpoint,
+  endpointInfo,
+  joinEndpoint,
+  leaveEndpoint,
+  serializedByEndpoint,
+} from "./endpoints.ts";
+import { dockerRefusal } from "./error.ts";
 import { createNetwork } from "./network-options.ts";
 import type { DockerOverlay } from "./plugin.ts";
 import { PluginRequest } from "./plugin-request.ts";
@@ -39,11 +46,11 @@ export const answers: Readonly<Record<string, Answer>> = {
   "NetworkDriver.CreateNetwork": createNetwork,
   // Do not delete the mesh's network, because Docker on other hosts may still use it.
   "NetworkDriver.DeleteNetwork": nothing,
-  "NetworkDriver.CreateEndpoint": inOrder(createEndpoint),
+  "NetworkDriver.CreateEndpoint": serializedByEndpoint(createEndpoint),
   "NetworkDriver.EndpointOperInfo": endpointInfo,
-  "NetworkDriver.Join": inOrder(joinEndpoint),
+  "NetworkDriver.Join": serializedByEndpoint(joinEndpoint),
   "NetworkDriver.Leave": leaveEndpoint,
-  "NetworkDriver.DeleteEndpoint": inOrder(deleteEndpoint),
+  "NetworkDriver.DeleteEndpoint": serializedByEndpoint(deleteEndpoint),
   "NetworkDriver.ProgramExternalConnectivity": nothing,
   "NetworkDriver.RevokeExternalConnectivity": nothing,
   "NetworkDriver.DiscoverNew": nothing,
@@ -68,7 +75,7 @@ export async function answerDocker(
   if (answer === undefined) return driverDescription.get(call);
   if (answer === nothing) return {};
   try {
-    if (!isFields(request) || Object.keys(request).length === 0) throw refusal(emptyRequest);
+    if (!isFields(request) || Object.keys(request).length === 0) throw dockerRefusal(emptyRequest);
     return await answer(read(PluginRequest, request), overlay, signal);
   } catch (error) {
     if (error instanceof WeaveError) return { Err: error.message, Error: error.message };

@@ -13,14 +13,14 @@ import type { DockerApi } from "../../host/runtimes/docker.ts";
 import { parseInspected, type SentInspection } from "../../host/runtimes/runtime-container.ts";
 import { atMost } from "../../host/serialize.ts";
 import type { Reported } from "../containers/descriptions.ts";
-import type { Overlay } from "../containers/overlay.ts";
+import type { ContainerOverlay } from "../containers/overlay.ts";
 import type { RuntimeFollower } from "../containers/runtime-follower.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { DockerAdapter } from "./adapter.ts";
-import { refusal } from "./error.ts";
+import { dockerRefusal } from "./error.ts";
 
 interface Deps extends Pick<FeatureContext, "store" | "clock" | "controllers" | "event"> {
-  readonly overlay: Pick<Overlay, "endpoints" | "containers" | "held">;
+  readonly overlay: Pick<ContainerOverlay, "endpoints" | "containers" | "held">;
   readonly adapter: DockerAdapter;
   readonly api: DockerApi;
   /** Is told when the API answers, because the deferred starts wait for its subscription. */
@@ -164,7 +164,7 @@ export class DeferredStarts {
     const isSilent = await Promise.race([ended.then(() => false), silence.then(() => true)]);
     if (!isSilent || adapter.isUp) return;
     this.#hasRefused = true;
-    throw refusal(deferral);
+    throw dockerRefusal(deferral);
   }
 
   /** Whether the router is starting containers. `identify` then replaces the usual guess. */
@@ -198,7 +198,7 @@ export class DeferredStarts {
     round.hasCollided = true;
     const kept = this.#due.filter((entry) => !others.some(({ id }) => id === entry.id));
     this.#update({ due: [...kept, ...others.map(({ id }) => ({ id }))] });
-    throw refusal(deferral);
+    throw dockerRefusal(deferral);
   }
 
   get #due(): State["due"] {

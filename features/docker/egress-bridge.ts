@@ -10,8 +10,8 @@ import { getLink } from "../../host/netlink/link.ts";
 import { askDocker } from "../../host/runtimes/docker.ts";
 import { unisolatedLabel } from "../../host/runtimes/docker-network.ts";
 import { oneAtATime } from "../../host/serialize.ts";
-import { refusal } from "./error.ts";
-import { mtuOption, parseNetwork } from "./known-networks.ts";
+import { dockerRefusal } from "./error.ts";
+import { mtuOption, parseDockerNetwork } from "./known-networks.ts";
 
 const usualMtu = 1_500;
 const serialize = oneAtATime();
@@ -25,7 +25,7 @@ export function ensureEgressBridge(): Promise<void> {
   return serialize(async () => {
     if ((await getLink(name)) !== undefined) return;
     const bridge = await askDocker("/networks/bridge");
-    const mtu = parseNetwork(fieldsIn(bridge?.text ?? "")).mtu ?? usualMtu;
+    const mtu = parseDockerNetwork(fieldsIn(bridge?.text ?? "")).mtu ?? usualMtu;
     // Docker's isolation (`enable_icc=false`) would switch br_netfilter on for all bridges. So use that option only if
     // br_netfilter is on already; otherwise swarm-isolation.ts isolates the containers.
     const isIsolatedByDocker = await areAllBridgesFiltered();
@@ -39,7 +39,7 @@ export function ensureEgressBridge(): Promise<void> {
     const made = await askDocker("/networks/create", { method: "POST", body, timeoutMs: 20_000 });
     // Status 409 means that Docker has the network already.
     if (made?.status === 201 || made?.status === 409) return;
-    throw refusal(
+    throw dockerRefusal(
       `Docker did not create the network ${name}, by which containers reach the internet: ${made?.text.trim() ?? "it did not answer"}. Create it yourself, or use an --internal network`,
     );
   });

@@ -17,13 +17,13 @@ import {
 } from "../../base/ip.ts";
 import { egressNatTable } from "../../host/devices/network-devices.ts";
 import { chainsFrom, type KernelState, type TableSpec } from "../../host/kernel/state.ts";
-import type { Address } from "../../host/netlink/address.ts";
+import type { InterfaceAddress } from "../../host/netlink/address.ts";
 import { localTable, mainTable, type Route } from "../../host/netlink/route.ts";
 import { accept, drop, match, type Rule, translateSource, translateTo } from "../../host/nftables/rules.ts";
 
 /** The current addresses and routes in a container's network namespace. */
 export interface Addressing {
-  readonly addresses: readonly Address[];
+  readonly addresses: readonly InterfaceAddress[];
   /** The IPv4 routes of the main table, and those that weave has added to the local table. */
   readonly routes: readonly Route[];
 }
@@ -35,13 +35,13 @@ export interface EgressLink {
   /** The addresses that Docker gave the interface, with their prefix lengths: IPv4 first, and perhaps IPv6. */
   readonly own: readonly Prefix[];
   /** The mesh addresses that the interface has now. */
-  readonly copies: readonly Address[];
+  readonly copies: readonly InterfaceAddress[];
 }
 
 /** An address that Docker gave the egress interface, and the container's mesh address of the same family. */
 interface Pair {
   readonly own: Prefix;
-  readonly mesh: Address;
+  readonly mesh: InterfaceAddress;
 }
 
 const headerOf = { IPv4: "ip", IPv6: "ip6" } as const;
@@ -97,11 +97,11 @@ export function dockersAddresses({ device, own, copies }: EgressLink): KernelSta
  * Returns the state that hides the interface's own addresses behind `mesh`, and a fallback for kernels without
  * CONFIG_NFT_SOCKET. The reconciler writes the rules first, and removes Docker's IPv4 address last.
  * @param mesh the addresses of the container's interface on the mesh
- * @param options.renewsOriginal keeps multicast on that interface; see `Address.original`
+ * @param options.renewsOriginal keeps multicast on that interface; see `InterfaceAddress.original`
  */
 export function hiddenBehind(
   link: EgressLink,
-  mesh: readonly Address[],
+  mesh: readonly InterfaceAddress[],
   { renewsOriginal }: { readonly renewsOriginal: boolean },
 ): readonly KernelState[] {
   const { device, own, copies } = link;

@@ -17,15 +17,15 @@ import type { LinkSummary } from "../../host/netlink/link-message.ts";
 import { coalesced } from "../../host/serialize.ts";
 import { heldPortsTable } from "../../host/spoofing/egress-rules.ts";
 import { egressInterfacesOf } from "../../host/spoofing/spoof.ts";
-import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
-import type { Overlay } from "../containers/overlay.ts";
+import { type EndpointRow, visibleContainerId } from "../containers/endpoint-row.ts";
+import type { ContainerOverlay } from "../containers/overlay.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { DockerAdapter } from "./adapter.ts";
 import type { EgressKernel, Veth } from "./platform.ts";
 import { SwarmIsolation } from "./swarm-isolation.ts";
 
 interface Deps extends Pick<FeatureContext, "kernel" | "spoofing" | "clock" | "barrier"> {
-  readonly overlay: Pick<Overlay, "endpoints" | "containers">;
+  readonly overlay: Pick<ContainerOverlay, "endpoints" | "containers">;
   readonly adapter: Pick<DockerAdapter, "egressInterfaces">;
 }
 
@@ -245,7 +245,7 @@ export class EgressPorts {
       await Promise.all(outside.map(async (link) => [await this.#peerMacOf(link), link.name] as const)),
     );
     const reports = lacking().flatMap((row) => {
-      const found = listed.get(idOf(row));
+      const found = listed.get(visibleContainerId(row));
       const port = found && (row.egressInterface?.port ?? portsByMac.get(found.mac));
       if (!found || !port) return [];
       return this.#report(row, { port, ...found }).then(

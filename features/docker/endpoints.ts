@@ -15,17 +15,17 @@ import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import { assertNetworkLabelIsValid, assertNoOtherNetworks, egressLabel } from "../containers/allowlist.ts";
 import { routesNeedDefaultNetwork } from "../containers/container-routes.ts";
-import { settingsIn } from "../containers/descriptions.ts";
-import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import { effectiveSettings } from "../containers/descriptions.ts";
+import { type EndpointRow, visibleContainerId } from "../containers/endpoint-row.ts";
 import { isPinned, mainRoutesOf } from "../containers/host-routes.ts";
-import type { Overlay } from "../containers/overlay.ts";
+import type { ContainerOverlay } from "../containers/overlay.ts";
 import { type AddressOwner, ownerBy } from "../containers/owners.ts";
 import { assertLabelsTakeEffect } from "../containers/weave-labels.ts";
 import { defaultNetworkName } from "../networks/network.ts";
 import type { StartingContainer } from "./adapter.ts";
 import { inAddressOrder, positionAmong } from "./address-order.ts";
-import { interfacePrefix, ipv6For, isDefault, ownerFor, ownerOf } from "./addresses.ts";
-import { refusal, unsupported } from "./error.ts";
+import { derivedIpv6, interfacePrefix, isOnDefaultNetwork, ownerFor, syntheticOwnerOf } from "./addresses.ts";
+import { dockerRefusal, unsupportedInDocker } from "./error.ts";
 import { groupDestinations } from "./multicast-routes.ts";
 import type { DockerOverlay } from "./plugin.ts";
 import type { PluginRequest } from "./plugin-request.ts";
@@ -43,7 +43,7 @@ const interfaceNameOption = "com.docker.network.endpoint.ifname";
 type Handler = (request: PluginRequest, overlay: DockerOverlay, signal: AbortSignal) => Promise<object>;
 
 /** Makes a handler wait for the earlier calls that concern the same endpoint or the same address. */
-export function inOrder(handler: Handler): Handler {
+export function serializedByEndpoint(handler: Handler): Handler {
   return (request, overlay, signal) =>
     overlay.calls.forEndpoint(request.EndpointID ?? "", () => {
       const address =
@@ -66,14 +66,14 @@ export async function createEndpoint(
   // A /32 means an address on the network `weave` (network-routes.ts), so restore that network's prefix length.
   const isSingle = given?.prefixLength === 32;
   const address = isSingle ? { ...given, prefixLength: overlay.subnet().prefixLength } : given;
-  const owner = address === undefined ? ownerByEndpoint(request) : ownerOf(address.address, overlay);
+  const owner = address === undefined ? ownerByEndpoint(request) : syntheticOwnerOf(address.address, overlay);
   if (owner === undefined) {
     const text = wanted.Address;
-    throw refusal(`the address ${text} is not allocated on this host. Start the container again`);
+    throw dockerRefusal(`the address ${text} is not allocated on this host. Start the container again`);
   }
   overlay.calls.endPending(owner);
   if (request.Options[interfaceNameOption] !== undefined)
-    throw unsupported(
+    throw unsupportedInDocker(
       "interfaces of weave cannot be renamed",
       `--driver-opt ${interfaceNameOption}`,
       "`interface_name`",
@@ -81,8 +81,8 @@ export async function createEndpoint(
   const { network, mtu, asksIpv6 } = await networkOf(request, address && subnetOf(address), overlay, signal);
   const givenIpv6 = wanted.AddressIPv6;
   const hasIpv6 = givenIpv6 !== undefined;
-  if (hasIpv6 && address !== undefined && ipOf(givenIpv6) !== ipOf(ipv6For(address, overlay))) {
-    throw refusal(
+  if (hasIpv6 && address !== undefined && ipOf(givenIpv6) !== ipOf(derivedIpv6(address, overlay))) {
+    throw dockerRefusal(
       "Docker created this network at the same time as another one, and mixed up their IPv6 pools. Create it again",
     );
   }
@@ -124,10 +124,12 @@ export async function createEndpoint(
  * abandoned start, but only `Join` shows which.
  * @throws DOCKER_REFUSED if a container has joined the interface
  */
-async function addRival(row: EndpointRow, request: PluginRequest, overlay: Overlay): Promise<void> {
+async function addRival(row: EndpointRow, request: PluginRequest, overlay: ContainerOverlay): Promise<void> {
   const { NetworkID, EndpointID, Interface } = request;
   if (sandboxOf(row) !== undefined)
-    throw refusal(`another container has the address ${Interface.Address}. Stop that one, or choose another address`);
+    throw dockerRefusal(
+      `another container has the address ${Interface.Address}. Stop that one, or choose another address`,
+    );
   if (rivalOf(request, overlay) !== undefined) return;
   const rivals = [...(dockerPartOf(row)?.rivals ?? []), { NetworkID, EndpointID, Interface }];
   await overlay.containers.lifeCycle.run({ kind: "report", ports: { [row.hostInterface]: { rivals } } });
@@ -163,7 +165,7 @@ async function networkOf(
   overlay: DockerOverlay,
   signal: AbortSignal,
 ): Promise<{ readonly network?: string; readonly mtu?: number; readonly asksIpv6?: boolean }> {
-  if (subnet !== undefined && isDefault(subnet, overlay)) return {};
+  if (subnet !== undefined && isOnDefaultNetwork(subnet, overlay)) return {};
   const { name, ipv6, mtu = overlay.mtu } = await overlay.adapter.networks.get(request.NetworkID ?? "");
   await overlay.ensureNetwork(name, subnet, signal);
   // Limit the MTU to the mesh's, because larger frames would not reach other hosts.
@@ -210,7 +212,7 @@ async function prepareStart(
   const container = await adapter.containerOfEndpoint(request.NetworkID ?? "", endpointOf(request));
   // Refuse the start if the labels are unknown, because they may name routes that the container must have.
   if (container === undefined && wasUp)
-    throw refusal("Docker did not report the container's labels in time. Start it again");
+    throw dockerRefusal("Docker did not report the container's labels in time. Start it again");
   await promoteRival(request, overlay, signal);
   const before = existingRowOf(request, overlay);
   const port = before.hostInterface;
@@ -231,7 +233,7 @@ async function prepareStart(
     container,
   });
   // Inspect a known container again, because Docker sends no event when it joins an endpoint a second time.
-  if (before.description) void overlay.follower.refresh(idOf(before));
+  if (before.description) void overlay.follower.refresh(visibleContainerId(before));
   const row = existingRowOf(request, overlay);
   if (container !== undefined) assertRoutesTakeEffect(row, container);
   await overlay.firstQueries.beforeStart(row, sandbox, waitingName(ownerBy(row)));
@@ -275,7 +277,7 @@ async function assertNotAttached(
     // Skip a row in another namespace, which is left from before the container's restart.
     if ((await kernel.namespaceOfSandbox(sandbox))?.identity !== attached.inside?.identity) continue;
     if ((await kernel.locatePort(attached.hostInterface)) !== "gone")
-      throw refusal(
+      throw dockerRefusal(
         `${name} has the interface ${attached.interface} from weave attach. Add this network with weave attach too, or run weave detach ${name} first`,
       );
   }
@@ -300,7 +302,7 @@ async function sandboxFor(
   // has routes through the host.
   const preferred = row.network === defaultNetwork ? ranks : [...ranks.slice(1), 0];
   const rank = preferred.find((free) => !answered.some((taken) => taken.rank === free));
-  if (rank === undefined) throw refusal(`a container can be on at most ${ranks.length} networks of weave`);
+  if (rank === undefined) throw dockerRefusal(`a container can be on at most ${ranks.length} networks of weave`);
   // Choose the multicast interface now, because programs join their groups as soon as they start. multicast-routes.ts
   // corrects a wrong guess later.
   const isFirst = container === undefined || container.multicastNetwork === request.NetworkID;
@@ -325,7 +327,7 @@ async function sandboxFor(
  * networks.
  * @throws API_REQUEST_INVALID, NETWORK_REFUSED
  */
-function assertListsTakeEffect(row: EndpointRow, container: StartingContainer, { containers }: Overlay): void {
+function assertListsTakeEffect(row: EndpointRow, container: StartingContainer, { containers }: ContainerOverlay): void {
   const { name, labels, joining, networks, ownNetworks } = container;
   assertLabelsTakeEffect(joining.labels, "network");
   // A Docker network with the subnet of `weave` is that network, whatever its name.
@@ -342,11 +344,11 @@ function assertListsTakeEffect(row: EndpointRow, container: StartingContainer, {
 /** Refuses a container whose label `weave.route` would have no effect. @throws ROUTE_REFUSED, DOCKER_REFUSED */
 function assertRoutesTakeEffect(row: EndpointRow, container: StartingContainer): void {
   const isOnWeave = [row, ...container.networks].some(({ network }) => network === defaultNetwork);
-  if (row.description && settingsIn(row.description).routes?.length && !isOnWeave)
+  if (row.description && effectiveSettings(row.description).routes?.length && !isOnWeave)
     throw routesNeedDefaultNetwork(container.name);
   const egressNetwork = egressNetworkOf(container);
   if (!isPinned(row) || egressNetwork === undefined) return;
-  throw refusal(
+  throw dockerRefusal(
     `${container.name} has the route default, but its packets could leave by Docker's network ${egressNetwork}. Take it off that network, or make that network internal`,
   );
 }
@@ -391,7 +393,7 @@ function routeToServer(rank: number): string {
  * Handles `DeleteEndpoint`. An address from the address plugin stays allocated until Docker releases it. The interface
  * may already have disappeared with its container.
  */
-export async function deleteEndpoint(request: PluginRequest, overlay: Overlay): Promise<object> {
+export async function deleteEndpoint(request: PluginRequest, overlay: ContainerOverlay): Promise<object> {
   const row = rowOf(request, overlay);
   // Leave a contested interface to `Join` or to the sweep, because the rival may be the endpoint that is starting.
   if (row && dockerPartOf(row)?.rivals) return {};
@@ -426,13 +428,13 @@ export async function endpointInfo(request: PluginRequest, overlay: DockerOverla
   return { Value: { "works.weave.interface": row.hostInterface, addresses: row.addresses.map(formatCidr).join(" ") } };
 }
 
-function rowOf(request: PluginRequest, { endpoints }: Overlay): EndpointRow | undefined {
+function rowOf(request: PluginRequest, { endpoints }: ContainerOverlay): EndpointRow | undefined {
   const endpoint = endpointOf(request);
   return endpoints.all().find((row) => dockerPartOf(row)?.endpoint === endpoint);
 }
 
 /** Finds the row that lists the request's endpoint as a rival, and the fields of that endpoint's `CreateEndpoint`. */
-function rivalOf(request: PluginRequest, { endpoints }: Overlay) {
+function rivalOf(request: PluginRequest, { endpoints }: ContainerOverlay) {
   for (const row of endpoints.all()) {
     const created = dockerPartOf(row)?.rivals?.find(({ EndpointID }) => EndpointID === request.EndpointID);
     if (created !== undefined) return { row, created };
@@ -441,9 +443,9 @@ function rivalOf(request: PluginRequest, { endpoints }: Overlay) {
 }
 
 /** Returns the row of the request's endpoint. @throws DOCKER_REFUSED if there is none */
-function existingRowOf(request: PluginRequest, overlay: Overlay): EndpointRow {
+function existingRowOf(request: PluginRequest, overlay: ContainerOverlay): EndpointRow {
   const row = rowOf(request, overlay);
-  if (row === undefined) throw refusal(`there is no interface for endpoint ${endpointOf(request)}`);
+  if (row === undefined) throw dockerRefusal(`there is no interface for endpoint ${endpointOf(request)}`);
   return row;
 }
 

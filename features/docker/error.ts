@@ -4,7 +4,7 @@
  */
 import { WeaveError } from "../../base/error.ts";
 
-export function refusal(text: string): WeaveError {
+export function dockerRefusal(text: string): WeaveError {
   return new WeaveError("DOCKER_REFUSED", text);
 }
 
@@ -12,6 +12,6 @@ export function refusal(text: string): WeaveError {
  * Returns the error for an unsupported option. `option` and `inCompose` name what to remove, on the command line and in
  * a Compose file.
  */
-export function unsupported(why: string, option: string, inCompose: string): Error {
-  return refusal(`${why}. Leave out ${option}. In Compose, remove ${inCompose}`);
+export function unsupportedInDocker(why: string, option: string, inCompose: string): Error {
+  return dockerRefusal(`${why}. Leave out ${option}. In Compose, remove ${inCompose}`);
 }

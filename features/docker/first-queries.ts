@@ -22,11 +22,11 @@ import { assertNoOtherNetworks, egressLabel } from "../containers/allowlist.ts";
 import { shutResolver } from "../containers/allowlist-guards.ts";
 import type { Namespace } from "../containers/container-kernel.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
-import type { Overlay } from "../containers/overlay.ts";
+import type { ContainerOverlay } from "../containers/overlay.ts";
 import type { FeatureContext } from "../feature.ts";
 import { defaultNetworkName } from "../networks/network.ts";
 import type { DockerAdapter } from "./adapter.ts";
-import { refusal } from "./error.ts";
+import { dockerRefusal } from "./error.ts";
 import type { DockerPlatform } from "./platform.ts";
 import type { Paused } from "./start-barrier.ts";
 
@@ -43,14 +43,14 @@ export class FirstQueries {
   /** The host's DNS server, or undefined if the host has none. */
   readonly #server: FirstQueriesServer | undefined;
   readonly #platform: DockerPlatform;
-  readonly #overlay: Pick<Overlay, "containers" | "endpoints">;
+  readonly #overlay: Pick<ContainerOverlay, "containers" | "endpoints">;
   readonly #adapter: DockerAdapter;
   readonly #event: FeatureContext["event"];
   /** The keys of the sandboxes whose start is paused by start-barrier.ts. */
   readonly #held = new Set<string>();
 
   constructor(
-    overlay: Overlay,
+    overlay: ContainerOverlay,
     adapter: DockerAdapter,
     server: FirstQueriesServer | undefined,
     platform: DockerPlatform,
@@ -109,7 +109,7 @@ export class FirstQueries {
     const { message } = error;
     const subject = row.description ? `${row.description.name}, which has` : "a container that may have";
     if (this.#overlay.containers.allowlists.mayBeRestricted(row))
-      throw refusal(`cannot shut Docker's resolver for ${subject} an allowlist (${egressLabel}): ${message}`);
+      throw dockerRefusal(`cannot shut Docker's resolver for ${subject} an allowlist (${egressLabel}): ${message}`);
     this.#event(event("warn", "docker-dns-incomplete", { reason: message }));
   }
 

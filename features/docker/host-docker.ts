@@ -13,7 +13,7 @@ import { type Attachment, sandboxOf } from "../../host/containers/attachment.ts"
 import type { Task } from "../../host/system/periodic.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { LabelWarnings } from "../containers/label-warnings.ts";
-import type { Overlay } from "../containers/overlay.ts";
+import type { ContainerOverlay } from "../containers/overlay.ts";
 import type { MeshNames } from "../dns/mesh-names.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import { DockerAdapter } from "./adapter.ts";
@@ -21,7 +21,7 @@ import { answerDocker } from "./answer.ts";
 import { removeDockerDns } from "./docker-dns.ts";
 import { dockerRulesWarning } from "./docker-rules.ts";
 import { HostRedirection } from "./host-redirection.ts";
-import { isWeaves } from "./known-networks.ts";
+import { isWeaveNetwork } from "./known-networks.ts";
 import { watchLabels } from "./label-watch.ts";
 import { DockerNetworkKeeper, subnetOfWeave } from "./network-keeper.ts";
 import type { DockerPlatform } from "./platform.ts";
@@ -74,7 +74,7 @@ export class HostDocker implements Feature {
     context: FeatureContext,
     socket: string,
     parts: {
-      readonly overlay: Overlay;
+      readonly overlay: ContainerOverlay;
       readonly names: MeshNames;
       readonly labelWarnings: LabelWarnings;
       readonly needsFirstQueries: (row: EndpointRow) => boolean;
@@ -220,7 +220,7 @@ export class HostDocker implements Feature {
    */
   async #createInMesh(id: string): Promise<void> {
     const networks = await this.#overlay.adapter.networks.including([]);
-    const { name, subnet } = networks.filter(isWeaves).find((network) => network.id === id) ?? {};
+    const { name, subnet } = networks.filter(isWeaveNetwork).find((network) => network.id === id) ?? {};
     if (name === undefined || (subnet !== undefined && formatCidr(subnet) === subnetOfWeave(this.#context))) return;
     await this.#overlay.networks.create(name, subnet);
   }

@@ -5,12 +5,12 @@
 import type { NetworkInspectInfo } from "dockerode";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { jsonIn } from "../../base/json/values.ts";
-import { labelsIn, type Sent } from "../../host/runtimes/runtime-container.ts";
+import { runtimeLabelsIn, type Sent } from "../../host/runtimes/runtime-container.ts";
 import { coalesced } from "../../host/serialize.ts";
 import { egressLabel } from "../containers/allowlist.ts";
 import type { HostAllowlists } from "../containers/host-allowlists.ts";
 import type { FeatureContext } from "../feature.ts";
-import { refusal } from "./error.ts";
+import { dockerRefusal } from "./error.ts";
 
 export interface DockerNetwork {
   readonly id: string;
@@ -57,9 +57,9 @@ export class KnownNetworks {
   async get(id: string): Promise<StoredNetwork> {
     const stored = this.find(id) ?? this.#allStored().find(({ pool }) => pool === id);
     const network =
-      stored ?? (await this.read())?.filter(isWeaves).find((listed) => listed.id === id || listed.pool === id);
+      stored ?? (await this.read())?.filter(isWeaveNetwork).find((listed) => listed.id === id || listed.pool === id);
     if (network !== undefined) return network;
-    throw refusal(`Docker did not report the name of network ${id.slice(0, 12)}. Start the container again`);
+    throw dockerRefusal(`Docker did not report the name of network ${id.slice(0, 12)}. Start the container again`);
   }
 
   /** Finds a network whose driver is weave by its id, without asking Docker. */
@@ -103,9 +103,9 @@ export class KnownNetworks {
 
   /** Lists and stores the networks. Calls are coalesced, so that containers that start together share one request. */
   readonly #readShared = coalesced(async () => {
-    const networks = (await this.#list())?.map(parseNetwork);
+    const networks = (await this.#list())?.map(parseDockerNetwork);
     if (networks === undefined) return undefined;
-    this.#keep(networks.filter(isWeaves));
+    this.#keep(networks.filter(isWeaveNetwork));
     for (const listed of this.#watchers) listed(networks);
     return networks;
   });
@@ -138,7 +138,7 @@ export class KnownNetworks {
   }
 }
 
-export function isWeaves({ driver }: DockerNetwork): boolean {
+export function isWeaveNetwork({ driver }: DockerNetwork): boolean {
   return driver === weaveDriver;
 }
 
@@ -147,7 +147,7 @@ export function findNetwork(networks: readonly DockerNetwork[], key: string): Do
   return networks.find(({ name }) => name === key) ?? networks.find(({ id }) => key.length >= 12 && id.startsWith(key));
 }
 
-export function parseNetwork(sent: Sent<NetworkInspectInfo>): DockerNetwork {
+export function parseDockerNetwork(sent: Sent<NetworkInspectInfo>): DockerNetwork {
   const pools = sent.IPAM?.Driver === weaveDriver ? (sent.IPAM.Config ?? []) : [];
   const open = pools.find(({ Subnet }) => Subnet === "0.0.0.0/0");
   const [subnet] = open ? [] : pools.flatMap(({ Subnet }) => parseCidr(Subnet ?? "") ?? []);
@@ -160,6 +160,6 @@ export function parseNetwork(sent: Sent<NetworkInspectInfo>): DockerNetwork {
     pool: open?.Gateway || undefined,
     mtu: Number(sent.Options?.[mtuOption]) || undefined,
     ipv6: sent.EnableIPv6 === true,
-    egress: labelsIn(sent.Labels)[egressLabel],
+    egress: runtimeLabelsIn(sent.Labels)[egressLabel],
   };
 }

@@ -3,14 +3,14 @@ import { egressLabel } from "../containers/allowlist.ts";
 import type { LabelWarnings } from "../containers/label-warnings.ts";
 import type { RuntimeFollower } from "../containers/runtime-follower.ts";
 import type { DockerAdapter } from "./adapter.ts";
-import { isWeaves } from "./known-networks.ts";
+import { isWeaveNetwork } from "./known-networks.ts";
 
 /** Call it once, before the follower subscribes to Docker's events. */
 export function watchLabels(adapter: DockerAdapter, follower: RuntimeFollower, warnings: LabelWarnings): void {
   warnings.follow("docker", adapter.containers);
   adapter.watchInspections((container) => warnings.inspected("docker", container));
   adapter.networks.watch((networks) => {
-    const stray = networks.filter((network) => network.egress !== undefined && !isWeaves(network));
+    const stray = networks.filter((network) => network.egress !== undefined && !isWeaveNetwork(network));
     warnings.setStrayNetworks("docker", stray);
   });
   adapter.watchStarts({

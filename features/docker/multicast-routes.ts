@@ -6,7 +6,7 @@ import { sandboxOf } from "../../host/containers/attachment.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { mainTable } from "../../host/netlink/route.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
-import { type Entered, interfaceOf, type NamespaceOwner } from "../containers/namespaces.ts";
+import { containerInterfaceOf, type Entered, type NamespaceOwner } from "../containers/namespaces.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName } from "../networks/network.ts";
 import { inNetworkOrder } from "../networks/network-order.ts";
@@ -52,7 +52,7 @@ export class MulticastRoutes implements NamespaceOwner<Plan> {
     if (plan === undefined) return [];
     const devices = plan.ports.flatMap((port) => entered.interfaces.get(port)?.name ?? []);
     const claims = devices.map((device) => ({ device, only: groupDestinations }));
-    const device = plan.first === undefined ? undefined : interfaceOf(entered, plan.first).name;
+    const device = plan.first === undefined ? undefined : containerInterfaceOf(entered, plan.first).name;
     const routes = groupDestinations.map((destination) => ({ table: mainTable, destination, device }));
     return [{ sharedRoutes: { routes: device === undefined ? [] : routes, claims, yields: true } }];
   }

@@ -6,7 +6,7 @@
 import { parseCidr } from "../../base/address.ts";
 import { carriesIpv6 } from "../../host/devices/sysctl.ts";
 import { addressSpace, ipv6PoolFor } from "./addresses.ts";
-import { refusal, unsupported } from "./error.ts";
+import { dockerRefusal, unsupportedInDocker } from "./error.ts";
 import { mtuOption } from "./known-networks.ts";
 import type { DockerOverlay } from "./plugin.ts";
 import type { PluginRequest } from "./plugin-request.ts";
@@ -54,7 +54,7 @@ const driverOptions = new Map<string, { readonly accepts: (value: string) => boo
 export function createNetwork(request: PluginRequest, overlay: DockerOverlay): object {
   unlockPool(request, overlay);
   if (overlay.isRouted()) {
-    throw refusal(
+    throw dockerRefusal(
       "cannot create a Docker network in a routed mesh (--mode routed). Attach containers with weave attach",
     );
   }
@@ -64,10 +64,10 @@ export function createNetwork(request: PluginRequest, overlay: DockerOverlay): o
     const { accepts, instead } = driverOptions.get(option) ?? {};
     if (accepts?.(String(value))) continue;
     const why = `weave does not support ${option}=${String(value)}${instead === undefined ? "" : `. ${instead}`}`;
-    throw unsupported(why, `--opt ${option}`, `\`${option}\` from \`driver_opts\``);
+    throw unsupportedInDocker(why, `--opt ${option}`, `\`${option}\` from \`driver_opts\``);
   }
   if (request.IPv6Data.length > 0 && !carriesIpv6(Math.min(overlay.mtu, Number(given[mtuOption] ?? overlay.mtu))))
-    throw unsupported("IPv6 needs an MTU of at least 1280", "--ipv6", "`enable_ipv6`");
+    throw unsupportedInDocker("IPv6 needs an MTU of at least 1280", "--ipv6", "`enable_ipv6`");
   return {};
 }
 
@@ -84,24 +84,25 @@ function unlockPool(request: PluginRequest, { pools }: DockerOverlay): void {
 
 function checkPools(request: PluginRequest, overlay: DockerOverlay): void {
   const [ipv4, ...more] = request.IPv4Data;
-  if (ipv4 === undefined) throw unsupported("a network of weave always has IPv4", "--ipv4=false", "`enable_ipv4`");
+  if (ipv4 === undefined)
+    throw unsupportedInDocker("a network of weave always has IPv4", "--ipv4=false", "`enable_ipv4`");
   const space = ipv4.AddressSpace;
   if (space === noAddressSpace) return;
   if (space !== addressSpace) {
-    throw refusal(
+    throw dockerRefusal(
       "Docker would assign the same addresses on each host. Run `docker network create -d weave --ipam-driver weave NAME`. " +
         "In Compose, add `ipam: { driver: weave }`",
     );
   }
   if (more.length > 0)
-    throw unsupported("a network of weave has one IPv4 subnet", "the second --subnet", "it from `ipam.config`");
+    throw unsupportedInDocker("a network of weave has one IPv4 subnet", "the second --subnet", "it from `ipam.config`");
   if (Object.keys(ipv4.AuxAddresses).length > 0) {
     const why = "weave reserves no single addresses. Keep them free with --ip-range, in Compose `ip_range`";
-    throw unsupported(why, "--aux-address", "`aux_addresses`");
+    throw unsupportedInDocker(why, "--aux-address", "`aux_addresses`");
   }
   const subnet = parseCidr(ipv4.Pool ?? "");
   const due = () => ipv6PoolFor(subnet?.prefixLength ? subnet : undefined, overlay);
   if (request.IPv6Data.every((pool) => pool.Pool === due())) return;
   const why = `the IPv6 subnet of this network ${subnet?.prefixLength ? `must be ${due()}, which is the default` : "follows from its IPv4 subnet"}`;
-  throw unsupported(why, "the IPv6 --subnet", "it from `ipam.config`");
+  throw unsupportedInDocker(why, "the IPv6 --subnet", "it from `ipam.config`");
 }

@@ -2,10 +2,10 @@
 import { expect, test } from "vitest";
 import type { Prefix } from "../../base/ip.ts";
 import type { Entered } from "../containers/namespaces.ts";
-import type { Overlay } from "../containers/overlay.ts";
+import type { ContainerOverlay } from "../containers/overlay.ts";
 import { NetworkRoutes } from "./network-routes.ts";
 
-const routes = new NetworkRoutes({} as Overlay, { names: () => [] });
+const routes = new NetworkRoutes({} as ContainerOverlay, { names: () => [] });
 const plan = { port: "port-a", whole: ["10.32.0.0/13" as Prefix], parts: ["10.32.0.0/14" as Prefix] };
 const withInterfacesUp = (names: Readonly<Record<string, string>>) =>
   ({ interfaces: new Map(Object.entries(names).map(([port, name]) => [port, { name }])) }) as unknown as Entered;

@@ -13,8 +13,8 @@ import type { KernelState } from "../../host/kernel/state.ts";
 import { mainTable } from "../../host/netlink/route.ts";
 import { alignedBlocks } from "../../ipam-crdt/range.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
-import { type Entered, interfaceOf, type NamespaceOwner } from "../containers/namespaces.ts";
-import type { Overlay } from "../containers/overlay.ts";
+import { containerInterfaceOf, type Entered, type NamespaceOwner } from "../containers/namespaces.ts";
+import type { ContainerOverlay } from "../containers/overlay.ts";
 import type { KnownNetworks } from "./known-networks.ts";
 
 interface Plan {
@@ -29,12 +29,12 @@ interface Plan {
 
 export class NetworkRoutes implements NamespaceOwner<Plan> {
   readonly name = "the routes of the network weave";
-  readonly #overlay: Overlay;
+  readonly #overlay: ContainerOverlay;
   readonly #networks: Pick<KnownNetworks, "names">;
   /** The containers (by sandbox key) for which Docker is waiting for the response to its call `Join`. */
   readonly #waiting = new Set<string | undefined>();
 
-  constructor(overlay: Overlay, networks: Pick<KnownNetworks, "names">) {
+  constructor(overlay: ContainerOverlay, networks: Pick<KnownNetworks, "names">) {
     this.#overlay = overlay;
     this.#networks = networks;
   }
@@ -83,7 +83,7 @@ export class NetworkRoutes implements NamespaceOwner<Plan> {
   states(plan: Plan | undefined, entered: Entered): readonly KernelState[] {
     // The plan changes when the interface arrives, so nothing is lost by skipping one that has not.
     if (plan === undefined || !(plan.isInside || entered.interfaces.has(plan.port))) return [];
-    const device = interfaceOf(entered, plan.port).name;
+    const device = containerInterfaceOf(entered, plan.port).name;
     const routes = plan.parts.map((destination) => ({ table: mainTable, destination, device }));
     return [{ sharedRoutes: { routes, claims: [{ device, within: plan.whole }], yields: true } }];
   }

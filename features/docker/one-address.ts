@@ -7,8 +7,8 @@ import { dockerPartOf, sandboxOf } from "../../host/containers/attachment.ts";
 import { ipProtocols } from "../../host/filter/tracked-connections.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { addressesOn, type EndpointRow } from "../containers/endpoint-row.ts";
-import { type Entered, interfaceOf, type NamespaceOwner } from "../containers/namespaces.ts";
-import type { Overlay } from "../containers/overlay.ts";
+import { containerInterfaceOf, type Entered, type NamespaceOwner } from "../containers/namespaces.ts";
+import type { ContainerOverlay } from "../containers/overlay.ts";
 import type { DockerAdapter } from "./adapter.ts";
 import { inAddressOrder } from "./address-order.ts";
 import { dockersAddresses, egressLinkIn, hasHiddenAddress, hiddenBehind, withoutNat } from "./egress-nat.ts";
@@ -27,7 +27,7 @@ interface Plan {
   readonly udpAddresses: readonly string[];
 }
 
-interface Deps extends Pick<Overlay, "containers" | "endpoints"> {
+interface Deps extends Pick<ContainerOverlay, "containers" | "endpoints"> {
   readonly adapter: Pick<DockerAdapter, "isUp" | "starts">;
   readonly egressPorts: Pick<EgressPorts, "update">;
   readonly kernel: Pick<EgressKernel, "addressingIn" | "forgetByDestination">;
@@ -125,7 +125,7 @@ export class OneAddress implements NamespaceOwner<Plan> {
     const { shown, isRestoring } = plan;
     if (shown === undefined) return [{ ...dockersAddresses(link), ...withoutNat }];
     if (isRestoring) return [dockersAddresses(link)];
-    const { name } = interfaceOf(entered, shown.port);
+    const { name } = containerInterfaceOf(entered, shown.port);
     const mesh = addressing.addresses.filter(
       ({ device, address }) => device === name && shown.addresses.includes(ipOf(address)),
     );

@@ -1,6 +1,6 @@
 /** The parts of the router that Docker's calls use. */
 
-import type { Overlay } from "../containers/overlay.ts";
+import type { ContainerOverlay } from "../containers/overlay.ts";
 import type { FollowerHooks, RuntimeFollower } from "../containers/runtime-follower.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { DockerAdapter } from "./adapter.ts";
@@ -15,7 +15,7 @@ import { OneAddress } from "./one-address.ts";
 import type { DockerPlatform } from "./platform.ts";
 import { PoolLock } from "./pool-lock.ts";
 
-export interface DockerOverlay extends Overlay, Pick<FeatureContext, "clock" | "random"> {
+export interface DockerOverlay extends ContainerOverlay, Pick<FeatureContext, "clock" | "random"> {
   readonly platform: DockerPlatform;
   readonly adapter: DockerAdapter;
   readonly follower: RuntimeFollower;
@@ -48,7 +48,7 @@ interface DockerParts extends Pick<FollowerHooks, "swept"> {
  */
 export function dockerOverlay(
   context: FeatureContext,
-  overlay: Overlay,
+  overlay: ContainerOverlay,
   { platform, adapter, server, swept, defersStarts }: DockerParts,
 ): DockerOverlay {
   const routes = new NetworkRoutes(overlay, adapter.networks);

@@ -16,17 +16,19 @@ import type { KernelState } from "../../host/kernel/state.ts";
 import { succeeds } from "../../host/kernel/table-changes.ts";
 import { queuesByName } from "../../host/serialize.ts";
 import type { Namespace } from "../containers/container-kernel.ts";
-import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import { type EndpointRow, visibleContainerId } from "../containers/endpoint-row.ts";
 import { isPinned } from "../containers/host-routes.ts";
 import type { NamespaceOwner, WriteResult } from "../containers/namespaces.ts";
-import type { Overlay } from "../containers/overlay.ts";
+import type { ContainerOverlay } from "../containers/overlay.ts";
 import type { LocalLookUp } from "../dns/local-names.ts";
 import type { DnsServer } from "../dns/server.ts";
 import type { FeatureContext } from "../feature.ts";
 import { inNetworkOrder } from "../networks/network-order.ts";
 import type { DockerAdapter } from "./adapter.ts";
 
-interface ResolversDeps extends Pick<Overlay, "containers" | "endpoints">, Pick<FeatureContext, "clock" | "barrier"> {
+interface ResolversDeps
+  extends Pick<ContainerOverlay, "containers" | "endpoints">,
+    Pick<FeatureContext, "clock" | "barrier"> {
   readonly adapter: DockerAdapter;
 }
 
@@ -74,7 +76,7 @@ export class DockerResolvers implements NamespaceOwner<string> {
     });
     overlay.containers.allowlists.revision.watch(() => this.#stopInRestricted(overlay.endpoints.all()));
     overlay.adapter.watchInspections(({ id }) =>
-      this.#answer(overlay.endpoints.all().filter((row) => idOf(row) === id)),
+      this.#answer(overlay.endpoints.all().filter((row) => visibleContainerId(row) === id)),
     );
     overlay.adapter.starts.watch(() => this.setHasLocalNames(false));
     overlay.barrier.track(this.#stops);
@@ -170,7 +172,7 @@ export class DockerResolvers implements NamespaceOwner<string> {
    */
   #warningOf(key: string, rows: readonly EndpointRow[]): string | undefined {
     const needy = rows.find((row) => row.inside && this.needsRedirection(row));
-    const container = needy && this.#overlay.adapter.containers.get(idOf(needy));
+    const container = needy && this.#overlay.adapter.containers.get(visibleContainerId(needy));
     if (container === undefined || container.dnsServers.includes(linkLocalAddress)) return undefined;
     const remedy = `Add "dns: ${linkLocalAddress}" to its service, or use --dns ${linkLocalAddress}`;
     if (rows.some(isPinned) && container.dnsServers.length === 0)
@@ -201,7 +203,7 @@ export class DockerResolvers implements NamespaceOwner<string> {
   #answer(rows: readonly EndpointRow[]): void {
     for (const row of rows) {
       const key = sandboxOf(row);
-      const id = idOf(row);
+      const id = visibleContainerId(row);
       const container = this.#overlay.adapter.containers.get(id);
       if (key === undefined || !row.inside || container === undefined) continue;
       if (this.#hasLocalNames || container.ownMemberships.every(({ network }) => withoutNames.includes(network)))

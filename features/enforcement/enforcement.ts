@@ -1,7 +1,7 @@
 /** Knows which hosts enforce the mesh's restrictions. It keeps each host's last answer for each kind of restriction. */
 import type { RecordVersionView } from "../../api/barrier.ts";
 import type { EnforcementView } from "../../api/enforcement.ts";
-import { failureText } from "../../base/barrier.ts";
+import { barrierFailureText } from "../../base/barrier.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { derived, type Input } from "../../base/input.ts";
 import { getOrCreate } from "../../base/maps.ts";
@@ -10,7 +10,7 @@ import type { Millis } from "../../base/time.ts";
 import { previousKeyOf } from "../../mesh/members/member-records.ts";
 import type { HostStatus } from "../../mesh/members/members-types.ts";
 import type { AskOptions, EnforcementDeps, HostOutcome } from "./deps.ts";
-import { explain } from "./explanation.ts";
+import { explainEnforcement } from "./explanation.ts";
 
 interface Answer {
   /** The records that the question named. The answer is void once the current records are others. */
@@ -113,7 +113,7 @@ export class Enforcement {
         const own = kinds.filter((kind) => mustEnforce(host, kind) && includes(peer, kind));
         if (own.length === 0) return [];
         const worst = own.map((kind) => outcomeOf(peer, kind)).reduce((a, b) => (rank(b) < rank(a) ? b : a));
-        return { id, name, ...explain(worst, { ...circumstances, name }) };
+        return { id, name, ...explainEnforcement(worst, { ...circumstances, name }) };
       })
       .toSorted((a, b) => (a.name < b.name ? -1 : 1));
     return { kinds, enforced: hosts.every(({ state }) => state === "enforced" || state === "offline"), hosts };
@@ -137,7 +137,7 @@ export class Enforcement {
     const { self, barrier, restrictions } = this.#deps;
     if (!this.#isReachable(host)) return unreachable;
     const failures = host === self ? barrier.failures(kind) : [];
-    if (failures.length > 0) return { state: "failed", reasons: failures.map(failureText) };
+    if (failures.length > 0) return { state: "failed", reasons: failures.map(barrierFailureText) };
     const answer = this.#answers.get(host)?.get(kind);
     const isCurrent = answer?.records === restrictions[kind].get();
     // This host's failure has ended, or it would have been found above.

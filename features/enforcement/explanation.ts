@@ -16,7 +16,7 @@ interface Circumstances {
 }
 
 /** @param outcome undefined if the host has not been asked about the current records */
-export function explain(outcome: HostOutcome | undefined, circumstances: Circumstances): Finding {
+export function explainEnforcement(outcome: HostOutcome | undefined, circumstances: Circumstances): Finding {
   const { name, isAdmin, hasNewKey, isOtherKeySeen } = circumstances;
   const pending = (cause: Finding["cause"], reason: string, remedy: string): Finding => ({
     state: "pending",

@@ -4,7 +4,7 @@
  */
 import { getOrCreate } from "../../base/maps.ts";
 
-export interface Claim {
+export interface QuotaClaim {
   readonly owner: string;
   /** The size of the entry, in the same unit as the table's capacity. */
   readonly size: number;
@@ -24,7 +24,7 @@ interface Share {
 
 export class FairTable<Value> {
   readonly #capacity: number;
-  readonly #entries = new Map<string, Claim & { readonly value: Value }>();
+  readonly #entries = new Map<string, QuotaClaim & { readonly value: Value }>();
   readonly #shares = new Map<string, Share>();
   #size = 0;
 
@@ -50,7 +50,7 @@ export class FairTable<Value> {
    * Sets an entry, and returns the values evicted to make room, which may include the new value. O(owners) per
    * eviction.
    */
-  set(key: string, value: Value, claim: Claim): readonly Value[] {
+  set(key: string, value: Value, claim: QuotaClaim): readonly Value[] {
     this.delete(key);
     const share = getOrCreate(this.#shares, claim.owner, () => ({
       size: 0,

@@ -41,17 +41,17 @@ import { recordPages } from "../containers/record-entry.ts";
 import type { FeatureContext } from "../feature.ts";
 import { AnnouncedProbes } from "./announced-probes.ts";
 import { type CountedFlow, endCountingFlows, type FlowKey } from "./flow-counters.ts";
-import type { Connection } from "./flow-identity.ts";
-import { FlowReader, type Reading } from "./flow-reader.ts";
+import type { FlowConnection } from "./flow-identity.ts";
+import { FlowReader, type FlowReading } from "./flow-reader.ts";
 import { type Flow, FlowTable, none, type Past } from "./flow-table.ts";
-import { flowView, listed, recordedView } from "./flow-view.ts";
-import { type End, Holders, type HoldersDeps } from "./holders.ts";
+import { flowView, recordedView, selectFlows } from "./flow-view.ts";
+import { Holders, type HoldersDeps, type ResolvedFlowEnd } from "./holders.ts";
 import { Lookups, type LookupsDeps, repeatMs } from "./lookups.ts";
 import { stateUpdater, verdictLacking, withCommands } from "./missing-entries.ts";
 import { emptyRecord, type NamedHost, OtherRecords, type PageHeading, pageFlowBytesMax } from "./other-records.ts";
 import { protocolName, protocolNumber } from "./protocols.ts";
 import { writePauseMs } from "./record-file.ts";
-import { dnsNameText, linesOf } from "./recorded-lines.ts";
+import { dnsNameText, recordedLinesOf } from "./recorded-lines.ts";
 import { endsMatcher } from "./selection.ts";
 import { type FlowVerdict, FlowVerdicts, type VerdictsDeps } from "./verdicts.ts";
 import { WeekRecord } from "./week-record.ts";
@@ -303,7 +303,7 @@ export class HostFlows {
     const flows = all.filter(this.#selector(all, request)).filter(({ lastAt }) => isInPeriod(now - lastAt, request));
     const ranked = request.denied ? flows.toSorted((a, b) => b.lastAt - a.lastAt) : flows;
     const updated = stateUpdater(this.#deps.lists.all());
-    const shown = listed(ranked, limit).map((flow) => withCommands(updated(flowView(flow, now, this.#holders))));
+    const shown = selectFlows(ranked, limit).map((flow) => withCommands(updated(flowView(flow, now, this.#holders))));
     const omitted = flows.length - shown.length;
     return { flows: shown, omitted, missed: this.#table.missed, countedMs: Math.round(now - beganAt) };
   }
@@ -328,7 +328,7 @@ export class HostFlows {
     };
   }
 
-  #selector(all: readonly Connection[], { ends = [], denied }: FlowsRequest): (flow: Connection) => boolean {
+  #selector(all: readonly FlowConnection[], { ends = [], denied }: FlowsRequest): (flow: FlowConnection) => boolean {
     const containers = () => [...this.#deps.directory.all()].flatMap(({ name }) => name ?? []);
     const hasEnd = endsMatcher(ends, all, containers);
     return (flow) => hasEnd(flow) && (!denied || flow.verdict === "denied");
@@ -351,7 +351,7 @@ export class HostFlows {
 
   async #answer(host: PeerKey, question: PageQuestion): Promise<void> {
     const { heading, flows } = await this.#page(question.after, pageFlowBytesMax);
-    this.#deps.survey.send({ kind: "flow-page", host, question, page: utf8Encode(linesOf(heading, flows)) });
+    this.#deps.survey.send({ kind: "flow-page", host, question, page: utf8Encode(recordedLinesOf(heading, flows)) });
   }
 
   async #announce(probes: ProbesRequest["probes"]): Promise<{ readonly done: true }> {
@@ -383,7 +383,7 @@ export class HostFlows {
     if (this.#isCounting) await this.#read();
   }
 
-  async #take({ counts, beganAt, weight, watchedMs, hasSkippedDatagrams }: Reading): Promise<void> {
+  async #take({ counts, beganAt, weight, watchedMs, hasSkippedDatagrams }: FlowReading): Promise<void> {
     const now = this.#deps.clock.now();
     const week = this.#week;
     const { mac } = this.#deps;
@@ -460,7 +460,7 @@ export class HostFlows {
     return !isFloating && past.verdict(flow, { from, to }, lastAt).verdict !== "denied";
   }
 
-  #nameOf(client: End, address: string): string | undefined {
+  #nameOf(client: ResolvedFlowEnd, address: string): string | undefined {
     const name = client.id === undefined ? undefined : this.#deps.resolvedNames(client.id, address)[0];
     return name === undefined ? this.#week.recordedName(client, address) : dnsNameText(name);
   }

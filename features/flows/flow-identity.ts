@@ -6,7 +6,7 @@ import type { Labels } from "../../api/policy-types.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { composeService } from "../../host/runtimes/container-labels.ts";
 
-export type Connection = Pick<FlowView, "from" | "to" | "protocol" | "port" | "verdict">;
+export type FlowConnection = Pick<FlowView, "from" | "to" | "protocol" | "port" | "verdict">;
 
 /**
  * Matches the labels whose values Kubernetes' controllers and Docker Swarm change for each instance or revision of a
@@ -21,7 +21,7 @@ const services = new WeakMap<Labels, { readonly labels: string; readonly isRepli
  * Returns a key that identifies a flow's client or server over time. The replicas and successors of a service on one
  * host get the same key. For other containers the name is part of the key.
  */
-export function identityOf({ type, host, name, address, namespace, labels }: FlowEndView): string {
+export function flowEndKey({ type, host, name, address, namespace, labels }: FlowEndView): string {
   if (labels === undefined) return JSON.stringify([type, host, name ?? address]);
   const service = getOrCreate(services, labels, () => {
     const all = Object.entries(labels).toSorted(([a], [b]) => (a < b ? -1 : 1));
@@ -31,14 +31,14 @@ export function identityOf({ type, host, name, address, namespace, labels }: Flo
   return JSON.stringify([type, host, service.isReplicated ? null : name, namespace]) + service.labels;
 }
 
-export function connectionKeyOf({ from, to, protocol, port, verdict }: Connection): string {
-  return [identityOf(from), identityOf(to), protocol, port, verdict === "denied"].join(" ");
+export function connectionKeyOf({ from, to, protocol, port, verdict }: FlowConnection): string {
+  return [flowEndKey(from), flowEndKey(to), protocol, port, verdict === "denied"].join(" ");
 }
 
 /**
  * Returns the end that a connection is charged to when a flow table shares its room fairly. That is the client, unless
  * the client is outside the mesh and so can use any number of addresses. Then it is the server.
  */
-export function ownerOf({ from, to }: Pick<Connection, "from" | "to">): FlowEndView {
+export function chargedEndOf({ from, to }: Pick<FlowConnection, "from" | "to">): FlowEndView {
   return from.type === "container" || from.type === "host" ? from : to;
 }

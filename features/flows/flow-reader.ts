@@ -12,7 +12,7 @@ import type { Counting } from "./flow-rules.ts";
 import { timeoutMs, versions } from "./flow-sets.ts";
 import type { FlowsPlatform } from "./platform.ts";
 
-export interface Reading {
+export interface FlowReading {
   readonly counts: FlowCounts;
   /** When the reading began. */
   readonly beganAt: Millis;
@@ -28,7 +28,7 @@ interface Deps extends Pick<FeatureContext, "kernel" | "event" | "clock"> {
   readonly platform: FlowsPlatform;
   /** The mesh's IPv4 range, as a prefix. */
   range(): string;
-  take(reading: Reading): Promise<void>;
+  take(reading: FlowReading): Promise<void>;
 }
 
 /** The packets per second above which the host samples. Counting every packet at this rate takes 1% of a processor. */

@@ -16,17 +16,17 @@ import { acceptedMark, overlayBridge, priorityFor, sleeveMark } from "../../host
 import { anyBridge, egressBridge } from "../../host/devices/network-devices.ts";
 import { type ChainSpec, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { accept, counter, counterNamed, goto, match, type Rule, set, update } from "../../host/nftables/rules.ts";
-import type { Selector } from "../../host/nftables/selectors.ts";
+import type { PacketSelector } from "../../host/nftables/selectors.ts";
 import {
-  filledByPackets,
+  type FlowIpVersion,
   flowCounters,
+  flowSetsFilledByPackets,
   isPortless,
   keysOf,
-  kinds,
   type MainKind,
   mainSets,
+  packetKinds,
   spareSets,
-  type Version,
   versions,
 } from "./flow-sets.ts";
 import { quotaSets, spareChains } from "./spare-rules.ts";
@@ -40,7 +40,7 @@ export interface Counting {
   /**
    * The IP versions whose bridged frames bypass the IP hooks (br_netfilter is off), and so are counted in the bridge.
    */
-  readonly switched: readonly Version[];
+  readonly switched: readonly FlowIpVersion[];
   /** The mesh's IPv4 range, as a prefix. */
   readonly range: string;
   /**
@@ -60,7 +60,7 @@ const trackedKinds = [
 
 export function flowRules({ switched, range, packets }: Counting): readonly TableSpec[] {
   const services = versions.map((version) =>
-    filledByPackets(`services${version}`, [`ipv${version}_addr`, "inet_proto", "inet_service"]),
+    flowSetsFilledByPackets(`services${version}`, [`ipv${version}_addr`, "inet_proto", "inet_service"]),
   );
   const isAll = packets === "all";
   const untracked = packets === "tracked openings" ? [[match("meta l4proto", "==", ["udp", "sctp"]), accept]] : [];
@@ -91,7 +91,7 @@ export function flowRules({ switched, range, packets }: Counting): readonly Tabl
  * A rule that skips all fragments of a bridged packet but the first. They have no ports and no ICMP type, but some kernels
  * would read those from their data, and so count a flow that does not exist. The IP hooks see only reassembled packets.
  */
-const laterFragment = (version: Version): Rule => [
+const laterFragment = (version: FlowIpVersion): Rule => [
   isVersion(version),
   version === 4 ? match("ip frag-off", "==", 0x1fff) : match("frag frag-off", "==", 0xfff8),
   accept,
@@ -111,7 +111,7 @@ const laterPackets: readonly Rule[] = [
   ],
 ];
 
-const isVersion = (version: Version) => match("meta protocol", "==", version === 4 ? "ip" : "ip6");
+const isVersion = (version: FlowIpVersion) => match("meta protocol", "==", version === 4 ? "ip" : "ip6");
 const count = goto("counted");
 const countIpv4 = (kind: MainKind): Rule => [update(`${kind}4`, keysOf(4)[kind], counter), accept];
 const isUnicast = match("meta pkttype", "==", "host");
@@ -176,7 +176,7 @@ const ownPacketRules: readonly Rule[] = [
   [match("ct status", "!=", ["snat", "dnat"]), count],
   ...versions.flatMap((version) => {
     const ip = version === 4 ? "ip" : "ip6";
-    const ends: readonly Selector[] = [`ct original ${ip} saddr`, `ct reply ${ip} saddr`, "meta l4proto"];
+    const ends: readonly PacketSelector[] = [`ct original ${ip} saddr`, `ct reply ${ip} saddr`, "meta l4proto"];
     const countAs = (kind: MainKind, isOfKind: Rule): Rule => {
       const key = isPortless(kind) ? ends : [...ends, "ct reply proto-src" as const];
       return [isVersion(version), ...isOfKind, update(`${kind}${version}`, key, counter), accept];
@@ -197,7 +197,7 @@ const ownPacketRules: readonly Rule[] = [
  * @param isTracked whether connection tracking has seen the packets
  * @param isAll whether packets with ports are counted in the main sets, and not only in the spare (overflow) sets
  */
-function countingChains(version: Version, isTracked: boolean, isAll: boolean): readonly ChainSpec[] {
+function countingChains(version: FlowIpVersion, isTracked: boolean, isAll: boolean): readonly ChainSpec[] {
   const ip = version === 4 ? "ip" : "ip6";
   const source = `${ip} saddr` as const;
   const destination = `${ip} daddr` as const;
@@ -223,7 +223,7 @@ function countingChains(version: Version, isTracked: boolean, isAll: boolean): r
     [goto(name("portless"))],
   ];
   return [
-    ...kinds.map((kind) => {
+    ...packetKinds.map((kind) => {
       const counting = [update(name(kind), keys[kind], counter), accept];
       if (isPortless(kind))
         return { name: name(kind), rules: [counting, [counterNamed("missed"), counterNamed("lost")]] };

@@ -3,7 +3,7 @@
  * them.
  */
 import type { NamedSet } from "../../host/nftables/rules.ts";
-import type { Selector } from "../../host/nftables/selectors.ts";
+import type { PacketSelector } from "../../host/nftables/selectors.ts";
 
 /** The maximum number of elements in each set. An element takes about 200 bytes of kernel memory. */
 const size = 4_096;
@@ -11,15 +11,15 @@ const size = 4_096;
 export const timeoutMs = 180_000;
 
 export const versions = [4, 6] as const;
-export type Version = (typeof versions)[number];
+export type FlowIpVersion = (typeof versions)[number];
 
 /**
  * The kinds of counted packets. Each kind has a set, and a chain that counts in that set. `opening` packets begin a
  * connection, and are those that policies judge. `sent` are the client's later packets, and `returned` the server's.
  * `portless` are packets of protocols without ports, and `answered` are ICMP echo replies.
  */
-export const kinds = ["opening", "sent", "returned", "portless", "answered"] as const;
-export type MainKind = (typeof kinds)[number];
+export const packetKinds = ["opening", "sent", "returned", "portless", "answered"] as const;
+export type MainKind = (typeof packetKinds)[number];
 /**
  * The kinds of packets in the spare (overflow) sets. `asked` covers the main kinds `opening` and `sent`, and `replied`
  * covers `returned` without TCP resets.
@@ -36,7 +36,7 @@ export const flowCounters = ["spared", "missed", "lost"] as const;
 export const isPortless = (kind: Kind) => kind === "portless" || kind === "answered";
 
 /** Returns the packet fields that form the set key for each kind of packet. Each key begins with client and server. */
-export function keysOf(version: Version) {
+export function keysOf(version: FlowIpVersion) {
   const ip = version === 4 ? "ip" : "ip6";
   const source = `${ip} saddr` as const;
   const destination = `${ip} daddr` as const;
@@ -50,10 +50,10 @@ export function keysOf(version: Version) {
     replied: toClient,
     portless: [source, destination, "meta l4proto"],
     answered: [destination, source, "meta l4proto"],
-  } as const satisfies Record<Kind, readonly Selector[]>;
+  } as const satisfies Record<Kind, readonly PacketSelector[]>;
 }
 
-export function filledByPackets(name: string, key: NamedSet["key"]): NamedSet {
+export function flowSetsFilledByPackets(name: string, key: NamedSet["key"]): NamedSet {
   return { name, key, size, flags: ["dynamic", "timeout"], timeoutMs };
 }
 
@@ -64,10 +64,10 @@ function setsOf(some: readonly Kind[]): readonly FlowSet[] {
     some.map((kind) => {
       const address = `ipv${version}_addr` as const;
       const port = isPortless(kind) ? [] : ["inet_service" as const];
-      return { ...filledByPackets(`${kind}${version}`, [address, address, "inet_proto", ...port]), kind };
+      return { ...flowSetsFilledByPackets(`${kind}${version}`, [address, address, "inet_proto", ...port]), kind };
     }),
   );
 }
 
-export const mainSets = setsOf(kinds);
+export const mainSets = setsOf(packetKinds);
 export const spareSets = setsOf(spareKinds);

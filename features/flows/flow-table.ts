@@ -14,9 +14,9 @@ import type { Millis } from "../../base/time.ts";
 import { forEachInSlices } from "../../host/slices.ts";
 import { FairTable } from "./fair-table.ts";
 import { type CountedFlow, type FlowCounts, type FlowKey, isReturn, isSpare, textOfKey } from "./flow-counters.ts";
-import { connectionKeyOf, identityOf, ownerOf } from "./flow-identity.ts";
+import { chargedEndOf, connectionKeyOf, flowEndKey } from "./flow-identity.ts";
 import { isPortless } from "./flow-sets.ts";
-import type { Ends } from "./holders.ts";
+import type { ResolvedFlowEnds } from "./holders.ts";
 import { protocolName } from "./protocols.ts";
 import { type FlowVerdict, type Judgement, unenforced } from "./verdicts.ts";
 
@@ -27,13 +27,13 @@ export interface Amount {
 
 /** Tells who had a flow's addresses, and what the verdict on it was, at a given time since the last reading. */
 export interface Past {
-  ends(flow: FlowKey, time: Millis): Ends;
-  verdict(flow: FlowKey, ends: Ends, time: Millis): Judgement;
+  ends(flow: FlowKey, time: Millis): ResolvedFlowEnds;
+  verdict(flow: FlowKey, ends: ResolvedFlowEnds, time: Millis): Judgement;
   /** Whether a flow key's new packets are weave's own traffic, such as probes, which is not reported as a flow. */
   isOwn(key: string, grown: readonly CountedFlow[]): boolean;
 }
 
-type Beginning = FlowVerdict & Ends;
+type Beginning = FlowVerdict & ResolvedFlowEnds;
 
 export interface Flow extends Beginning, Pick<FlowView, "protocol" | "port" | "answered"> {
   /** The traffic from the client to the server. `in` is the traffic in the opposite direction. */
@@ -157,7 +157,7 @@ export class FlowTable {
     const flows = this.#sliceAt(now);
     const name = nameOf(flow);
     const sum = merged(flows.get(name), flow);
-    const claim = { owner: identityOf(ownerOf(flow)), size: 1, isMinor: !sum.answered };
+    const claim = { owner: flowEndKey(chargedEndOf(flow)), size: 1, isMinor: !sum.answered };
     for (const removed of flows.set(name, sum, claim)) this.missed += removed.out.packets + removed.in.packets;
   }
 
@@ -226,7 +226,11 @@ export class FlowTable {
   }
 
   /** Returns the ends and the verdict of the flow to which the counted packets belong. */
-  #beginningOf(counted: CountedFlow, { hasReturn, hasServer, hasAnswer }: Evidence, past: Past): Ends & Judgement {
+  #beginningOf(
+    counted: CountedFlow,
+    { hasReturn, hasServer, hasAnswer }: Evidence,
+    past: Past,
+  ): ResolvedFlowEnds & Judgement {
     const { kind, family, protocol, lastAt } = counted;
     const { from, to } = past.ends(counted, lastAt);
     const passed = this.#passed.get(textOfKey(counted));

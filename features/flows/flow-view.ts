@@ -2,11 +2,11 @@
 import type { FlowEndView, FlowView, RecordedFlowView } from "../../api/mesh-map.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Flow } from "./flow-table.ts";
-import type { End, Holders } from "./holders.ts";
+import type { Holders, ResolvedFlowEnd } from "./holders.ts";
 
 export function recordedView(flow: Flow, now: Millis): RecordedFlowView {
   const { protocol, port, verdict, reason, policies, missing, remedy, answered } = flow;
-  const viewOf = ({ id: _id, ...end }: End): FlowEndView => end;
+  const viewOf = ({ id: _id, ...end }: ResolvedFlowEnd): FlowEndView => end;
   const firstMs = Math.round(Math.max(0, now - flow.firstAt));
   const lastMs = Math.round(Math.max(0, now - flow.lastAt));
   const judged = {
@@ -21,7 +21,7 @@ export function recordedView(flow: Flow, now: Millis): RecordedFlowView {
 
 export function flowView(flow: Flow, now: Millis, holders: Holders): FlowView {
   const view = recordedView(flow, now);
-  const endedOf = ({ id, address }: End) =>
+  const endedOf = ({ id, address }: ResolvedFlowEnd) =>
     id !== undefined && address !== null && id !== holders.now(address)?.id && { ended: true };
   return {
     ...view,
@@ -38,7 +38,10 @@ export function flowView(flow: Flow, now: Millis, holders: Holders): FlowView {
  * Selects the first `limit` flows of a list that is sorted by traffic. Denied flows have almost no traffic, so up to
  * half of the places are reserved for them.
  */
-export function listed<Item extends Pick<FlowView, "verdict">>(flows: readonly Item[], limit: number): readonly Item[] {
+export function selectFlows<Item extends Pick<FlowView, "verdict">>(
+  flows: readonly Item[],
+  limit: number,
+): readonly Item[] {
   const refused = flows.filter(({ verdict }) => verdict === "denied").slice(0, limit / 2);
   const chosen = new Set([...new Set([...refused, ...flows])].slice(0, limit));
   return flows.filter((flow) => chosen.has(flow));

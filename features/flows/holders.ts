@@ -14,26 +14,26 @@ import { isClosed } from "../../host/containers/attachment.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
-import { addressesOn, type EndpointRow, idOf, sharesLabels } from "../containers/endpoint-row.ts";
+import { addressesOn, type EndpointRow, sharesLabels, visibleContainerId } from "../containers/endpoint-row.ts";
 import { publicLabelsOf } from "../containers/shared-labels.ts";
 import type { EndpointsView, FeatureContext } from "../feature.ts";
 import { isContainer } from "../policy/mesh-objects.ts";
 import { withOwner } from "../policy/objects/owner-labels.ts";
 import type { FlowKey } from "./flow-counters.ts";
-import { identityOf } from "./flow-identity.ts";
+import { flowEndKey } from "./flow-identity.ts";
 import type { FlowsPlatform } from "./platform.ts";
 
-export interface End extends Omit<FlowEndView, "ended"> {
+export interface ResolvedFlowEnd extends Omit<FlowEndView, "ended"> {
   /** The id of the container, or of the host's directory entry. Undefined if the address belongs to neither. */
   readonly id: string | undefined;
 }
 
-export interface Ends {
-  readonly from: End;
-  readonly to: End;
+export interface ResolvedFlowEnds {
+  readonly from: ResolvedFlowEnd;
+  readonly to: ResolvedFlowEnd;
 }
 
-type Holder = Omit<End, "address">;
+type Holder = Omit<ResolvedFlowEnd, "address">;
 
 export interface HoldersDeps extends Pick<FeatureContext, "self" | "mac" | "ipam" | "host" | "clusterOf" | "clock"> {
   readonly platform: FlowsPlatform;
@@ -50,7 +50,7 @@ export interface HoldersDeps extends Pick<FeatureContext, "self" | "mac" | "ipam
 const addressesMax = 4_096;
 const formerOfAddressMax = 4;
 const unknown = { id: undefined, name: null, host: null };
-const visitors: End = { ...unknown, type: "internet", address: null };
+const visitors: ResolvedFlowEnd = { ...unknown, type: "internet", address: null };
 
 export class Holders {
   /** Caches each container's formatted addresses, because all endpoint rows are read again whenever one changes. */
@@ -103,7 +103,9 @@ export class Holders {
    * so use it for only one reading of the counters.
    * @param nameOf returns the DNS name that resolved to an address for one of this host's containers
    */
-  endsFinder(nameOf: (client: End, address: string) => string | undefined): (flow: FlowKey, time: Millis) => Ends {
+  endsFinder(
+    nameOf: (client: ResolvedFlowEnd, address: string) => string | undefined,
+  ): (flow: FlowKey, time: Millis) => ResolvedFlowEnds {
     let own: ReadonlySet<string> | undefined;
     let networks: readonly Cidr[] | undefined;
     const isOwn = (address: string) => {
@@ -115,13 +117,13 @@ export class Holders {
       const ipv4 = parseIpv4(address);
       return ipv4 !== undefined && networks.some((network) => cidrContains(network, ipv4));
     };
-    const endAt = (address: string, time: Millis): End => {
+    const endAt = (address: string, time: Millis): ResolvedFlowEnd => {
       const holder = this.#at(address, time) ?? (isOwn(address) ? this.#self() : this.#inRange(address));
       if (holder !== undefined) return { ...holder, address };
       const isNear = isPrivate(address) || isLinkLocal(address) || isRouted(address);
       return { ...unknown, type: isNear ? "route" : "internet", address };
     };
-    const isOutside = ({ type, host }: End) => (type === "route" || type === "internet") && host === null;
+    const isOutside = ({ type, host }: ResolvedFlowEnd) => (type === "route" || type === "internet") && host === null;
     return ({ client, server }, time) => {
       const from = endAt(client, time);
       const to = this.#withServices(endAt(server, time));
@@ -135,7 +137,7 @@ export class Holders {
   }
 
   /** Describes a container of this host as the client of a flow, for a DNS query that was refused. */
-  endOf(row: EndpointRow): End {
+  endOf(row: EndpointRow): ResolvedFlowEnd {
     return { ...this.#holderOfRow(row), address: addressesOn(row)[0] ?? null };
   }
 
@@ -143,7 +145,7 @@ export class Holders {
   hasEnded(end: FlowEndView): boolean {
     if (end.type !== "container" || end.address === null) return false;
     const holder = this.now(end.address);
-    return holder === undefined || identityOf({ ...holder, address: end.address }) !== identityOf(end);
+    return holder === undefined || flowEndKey({ ...holder, address: end.address }) !== flowEndKey(end);
   }
 
   isInRange(address: string): boolean {
@@ -159,7 +161,7 @@ export class Holders {
   }
 
   /** Adds the services of a flow's server, unless its address has passed to another container since. */
-  #withServices(end: End): End {
+  #withServices(end: ResolvedFlowEnd): ResolvedFlowEnd {
     const address = end.address ?? "";
     const services = this.#deps.servicesAt(address);
     return services.length > 0 && this.now(address)?.id === end.id ? { ...end, services } : end;
@@ -210,11 +212,11 @@ export class Holders {
     // An address on Docker's egress interface does not show the container's networks, whose allowlists apply to it.
     const onSeparate = Map.groupBy(
       rows.filter(({ network }) => network !== defaultNetwork),
-      idOf,
+      visibleContainerId,
     );
     return new Map(
       rows.flatMap((row) => {
-        const networks = onSeparate.get(idOf(row))?.map(({ network }) => network);
+        const networks = onSeparate.get(visibleContainerId(row))?.map(({ network }) => network);
         const holder = networks ? { ...this.#holderOfRow(row), networks } : this.#holderOfRow(row);
         return getOrCreate(this.#addressesByRow, row, () => addressesOf(row)).map(
           (address) => [address, holder] as const,
@@ -225,7 +227,7 @@ export class Holders {
 
   #holderOfRow(row: EndpointRow): Holder {
     const { directory, mac } = this.#deps;
-    const named = { id: idOf(row), type: "container", name: row.name, host: mac } as const;
+    const named = { id: visibleContainerId(row), type: "container", name: row.name, host: mac } as const;
     if (row.isPod) {
       const entry = directory.at(addressesOn(row)[0] ?? "");
       return entry?.id === named.id ? { ...this.#holderOf(entry), ...named } : named;
@@ -252,7 +254,7 @@ export class Holders {
 const policyFacts = new WeakMap<DirectoryEntry, Partial<Holder>>();
 
 /**
- * Returns the namespace, labels and other facts of a container as policies see them. It mirrors the policies' `podOf`.
+ * Returns the namespace, labels and other facts of a container as policies see them. It mirrors the policies' `buildPodObject`.
  */
 function policyFactsOf(entry: DirectoryEntry): Partial<Holder> {
   const { asPod, labelled, cluster, resolvers } = entry;

@@ -5,7 +5,7 @@
  */
 import { setLatest } from "../../base/maps.ts";
 import type { Clock, Millis } from "../../base/time.ts";
-import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import { type EndpointRow, visibleContainerId } from "../containers/endpoint-row.ts";
 import type { FlowsPlatform } from "./platform.ts";
 import { SearchNoise } from "./search-noise.ts";
 
@@ -40,8 +40,8 @@ export class Lookups {
   resolved(row: EndpointRow, queried: string, record: (name: string) => void): void {
     if (isReverse(queried)) return;
     const name = this.#listed(queried);
-    this.#noise.resolved(idOf(row), name);
-    const key = `${idOf(row)} ${name}`;
+    this.#noise.resolved(visibleContainerId(row), name);
+    const key = `${visibleContainerId(row)} ${name}`;
     const now = this.#deps.clock.now();
     if (now - (this.#recordedAt.get(key) ?? Number.NEGATIVE_INFINITY) < repeatMs) return;
     setLatest(this.#recordedAt, key, now, recordedMax);
@@ -53,7 +53,7 @@ export class Lookups {
     if (isReverse(queried)) return;
     const name = this.#listed(queried);
     const exists = this.#deps.isMeshName(row, name);
-    this.#noise.denied(idOf(row), {
+    this.#noise.denied(visibleContainerId(row), {
       name,
       exists,
       searchDomains: this.#searchDomainsOf(row),

@@ -8,11 +8,11 @@ import type { FlowRecordView, RecordedFlowView } from "../../api/mesh-map.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { pushAll } from "../../base/lists.ts";
 import type { Millis } from "../../base/time.ts";
-import { listOf } from "../../base/wire-fields.ts";
+import { listField } from "../../base/wire-fields.ts";
 import { cursorLengthMax, pageBytesMax } from "../../gossip/survey/wire.ts";
 import { type Ask, HostQuestions, type QuestionDeps } from "../host-questions.ts";
 import { lineBytesMax, milliseconds, readLines, sentence } from "./recorded-lines.ts";
-import { reasonsMax, recordBytesMax, weekMs } from "./week-record.ts";
+import { recordedReasonsMax, weekMs, weekRecordBytesMax } from "./week-record.ts";
 
 export interface NamedHost {
   readonly key: PeerKey;
@@ -29,7 +29,7 @@ export type PageHeading = v.InferOutput<typeof pageHeading>;
 const pageHeading = v.object({
   state: v.picklist(["answered", "off"]),
   watchedMs: v.pipe(milliseconds, v.maxValue(weekMs)),
-  incomplete: listOf(sentence, reasonsMax),
+  incomplete: listField(sentence, recordedReasonsMax),
   /** The cursor with which to request the next page. It is absent on the last page. */
   next: v.optional(v.pipe(v.string(), v.maxLength(cursorLengthMax))),
 });
@@ -39,7 +39,7 @@ export const pageFlowBytesMax = pageBytesMax - 32_768;
 /**
  * The most pages to fetch from one host: twice what a full record needs, because the record may change between pages.
  */
-const pagesMax = 2 * Math.ceil(recordBytesMax / (pageFlowBytesMax - lineBytesMax));
+const pagesMax = 2 * Math.ceil(weekRecordBytesMax / (pageFlowBytesMax - lineBytesMax));
 /** The maximum bytes fetched from all hosts together. It is below the response size that an API client accepts. */
 const answerBytesMax = 48 * 1_024 * 1_024;
 const patienceMs: Millis = 4_000;

@@ -10,17 +10,17 @@ import { parseIp } from "../../base/ip.ts";
 import { wholeNumber } from "../../base/json/schema.ts";
 import { fieldsIn } from "../../base/json/values.ts";
 import { isLabelKey, isNamespace } from "../../base/labels.ts";
-import { listOf, printableUpTo } from "../../base/wire-fields.ts";
+import { listField, printableUpTo } from "../../base/wire-fields.ts";
 import { isValidMissing } from "./missing-entries.ts";
 
 /** The maximum length of one connection's line, which includes the labels of its client and its server. */
 export const lineBytesMax = 16_384;
-export const nameBytesMax = 512;
+export const recordedNameBytesMax = 512;
 
 export const milliseconds = wholeNumber(0, Number.MAX_SAFE_INTEGER);
 export const sentence = printableUpTo(1_024);
 
-const name = printableUpTo(nameBytesMax);
+const name = printableUpTo(recordedNameBytesMax);
 const address = v.pipe(
   v.string(),
   v.check((text) => parseIp(text) !== undefined),
@@ -68,8 +68,8 @@ const flow = v.object({
   verdict: FlowView.entries.verdict,
   // A later release may have more reasons.
   reason: v.fallback(FlowView.entries.reason, undefined),
-  policies: listOf(v.pipe(v.string(), v.regex(/^\w[\w./-]*$/)), 1_024),
-  missing: v.optional(listOf(missingEntry, 1_024)),
+  policies: listField(v.pipe(v.string(), v.regex(/^\w[\w./-]*$/)), 1_024),
+  missing: v.optional(listField(missingEntry, 1_024)),
   remedy: v.fallback(v.optional(sentence), undefined),
   answered: v.boolean(),
 });
@@ -90,7 +90,7 @@ export interface Lines<Heading> {
   readonly invalid: number;
 }
 
-export function linesOf(heading: object, flows: readonly RecordedFlowView[]): string {
+export function recordedLinesOf(heading: object, flows: readonly RecordedFlowView[]): string {
   return [heading, ...flows].map((line) => `${JSON.stringify(line)}\n`).join("");
 }
 

@@ -21,7 +21,7 @@ import {
   set,
   update,
 } from "../../host/nftables/rules.ts";
-import { filledByPackets, keysOf, spareKinds, type Version, versions } from "./flow-sets.ts";
+import { type FlowIpVersion, flowSetsFilledByPackets, keysOf, spareKinds, versions } from "./flow-sets.ts";
 
 /** The rate at which one client may add elements. An answered connection takes two elements, one in each spare set. */
 const clientRate = limitPerSecond({ packets: 4, burst: 256 });
@@ -32,14 +32,14 @@ const clientRate = limitPerSecond({ packets: 4, burst: 256 });
 const isOverVisitorRate = limitPerSecond({ packets: 1, burst: 4, isOver: true });
 
 /** The sets, one for each IP version, of the clients that have exceeded their rate limit. */
-export const excessSets = versions.map((version) => filledByPackets(`excess${version}`, `ipv${version}_addr`));
+export const excessSets = versions.map((version) => flowSetsFilledByPackets(`excess${version}`, `ipv${version}_addr`));
 
 export const quotaSets: readonly NamedSet[] = [
   ...excessSets,
   ...versions.flatMap((version) => [
-    filledByPackets(`clients${version}`, `ipv${version}_addr`),
+    flowSetsFilledByPackets(`clients${version}`, `ipv${version}_addr`),
     ...spareKinds.map((kind) =>
-      filledByPackets(`visitors_${kind}${version}`, [`ipv${version}_addr`, "inet_proto", "inet_service"]),
+      flowSetsFilledByPackets(`visitors_${kind}${version}`, [`ipv${version}_addr`, "inet_proto", "inet_service"]),
     ),
   ]),
 ];
@@ -49,7 +49,7 @@ export const quotaSets: readonly NamedSet[] = [
  * @param range the mesh's IPv4 range, which may consist of public addresses
  * @param isAll whether all packets are being counted, and not only samples
  */
-export function spareChains(version: Version, range: string, isAll: boolean): readonly ChainSpec[] {
+export function spareChains(version: FlowIpVersion, range: string, isAll: boolean): readonly ChainSpec[] {
   const name = (what: string) => `${what}${version}`;
   const inside = privatePrefixes.filter((prefix) => familyOf(prefix) === `IPv${version}`);
   // While only samples are counted, a packet that is left out is not reported as missed. The sampled counts are scaled

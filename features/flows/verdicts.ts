@@ -6,7 +6,7 @@ import type { DecisionProtocol } from "../../api/decision.ts";
 import type { FlowView } from "../../api/mesh-map.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Connection } from "../decision/connection.ts";
+import type { DialledConnection } from "../decision/connection.ts";
 import { type Decision, decide } from "../decision/decide.ts";
 import type { Decisions } from "../decision/feature.ts";
 import type { Stop } from "../decision/model.ts";
@@ -14,7 +14,7 @@ import { containerAt } from "../decision/origin.ts";
 import type { Snapshot } from "../decision/snapshot.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { FlowKey } from "./flow-counters.ts";
-import type { End, Ends } from "./holders.ts";
+import type { ResolvedFlowEnd, ResolvedFlowEnds } from "./holders.ts";
 import { verdictLacking } from "./missing-entries.ts";
 import { protocolName } from "./protocols.ts";
 
@@ -80,7 +80,7 @@ export class FlowVerdicts {
    * Captures the present state, and returns the function that judges one reading's flows.
    * @param isSliced whether the state may change while that function is in use
    */
-  judge(isSliced: boolean): (flow: FlowKey, ends: Ends, time: Millis) => Judgement {
+  judge(isSliced: boolean): (flow: FlowKey, ends: ResolvedFlowEnds, time: Millis) => Judgement {
     this.capture();
     // The present state is read afresh, because some facts change without a notification, such as resolved addresses.
     const present = isSliced ? this.#deps.decisions.capture() : this.#deps.decisions.local();
@@ -101,9 +101,9 @@ export class FlowVerdicts {
    * the changes of a short interval. A later snapshot may not supply another host's container: until its labels arrive,
    * the rules really treat it as a stranger.
    */
-  #snapshotFor(snapshots: readonly Snapshot[], index: number, { from, to }: Ends): Snapshot {
+  #snapshotFor(snapshots: readonly Snapshot[], index: number, { from, to }: ResolvedFlowEnds): Snapshot {
     const then = snapshots[index] as Snapshot;
-    const lacks = (snapshot: Snapshot, { type, id, address }: End) =>
+    const lacks = (snapshot: Snapshot, { type, id, address }: ResolvedFlowEnd) =>
       type === "container" && address !== null && containerAt(snapshot, address)?.id !== id;
     const missing = [from, to].filter((end) => lacks(then, end));
     if (missing.length === 0) return then;
@@ -112,14 +112,18 @@ export class FlowVerdicts {
     return others.find((snapshot) => !lacks(snapshot, from) && !lacks(snapshot, to)) ?? then;
   }
 
-  #verdictOn(snapshot: Snapshot, { client, server, protocol: number, port }: FlowKey, ends: Ends): Judgement {
+  #verdictOn(
+    snapshot: Snapshot,
+    { client, server, protocol: number, port }: FlowKey,
+    ends: ResolvedFlowEnds,
+  ): Judgement {
     const { self, decisions } = this.#deps;
     const name = protocolName(number);
     const protocol = (port === undefined ? undefined : protocols[name]) ?? (name.startsWith("icmp") ? "icmp" : "other");
     const origin = decisions.originAt(snapshot, client, server);
     const names = ends.from.id === undefined ? [] : this.#deps.resolvedNames(ends.from.id, server);
-    const connection: Connection = { ...origin, to: server, protocol, port, names, seenAt: self };
-    const verdictOn = (asked: Connection) => {
+    const connection: DialledConnection = { ...origin, to: server, protocol, port, names, seenAt: self };
+    const verdictOn = (asked: DialledConnection) => {
       const decision = decide(snapshot, asked);
       const start = asked.from.kind === "container" ? asked.from.endpoint.host : asked.from.host;
       // The packet was counted here, so a walk that misses this host has not followed it.

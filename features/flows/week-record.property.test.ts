@@ -8,8 +8,8 @@ import { pageBytesMax } from "../../gossip/survey/wire.ts";
 import { systemClock } from "../../host/system/clock.ts";
 import { OtherRecords, pageFlowBytesMax } from "./other-records.ts";
 import { writePauseMs } from "./record-file.ts";
-import { linesOf } from "./recorded-lines.ts";
-import { recordBytesMax, WeekRecord, weekMs } from "./week-record.ts";
+import { recordedLinesOf } from "./recorded-lines.ts";
+import { WeekRecord, weekMs, weekRecordBytesMax } from "./week-record.ts";
 
 const [hour, day] = [3_600_000, 86_400_000];
 const date = Date.UTC(2030, 0);
@@ -165,7 +165,7 @@ test("a damaged line of the file costs only itself, and is reported", () => {
 
 test("no record is written at more than 8 MiB a day, or more than once an hour", () => {
   fc.assert(
-    fc.property(fc.nat(recordBytesMax), (bytes) => {
+    fc.property(fc.nat(weekRecordBytesMax), (bytes) => {
       expect(writePauseMs(bytes, false)).toBeGreaterThanOrEqual(hour);
       expect(Math.round((bytes * day) / writePauseMs(bytes, true))).toBeLessThanOrEqual(8 * 1_024 * 1_024);
     }),
@@ -194,11 +194,11 @@ test("a full record arrives whole, also while it changes", async () => {
     Array.from({ length: 3_200 }, (_, port) => [flow(container("web", { labels }), { port }), 0]),
   );
   const all = record.page(date).flows;
-  expect(record.bytes).toBeGreaterThan(recordBytesMax - 2_000);
+  expect(record.bytes).toBeGreaterThan(weekRecordBytesMax - 2_000);
   const answer = await fetched((after) => {
     record.add(all.at(-after.charCodeAt(0)) ?? all[0]!);
     const { flows, next } = record.page(date, after, pageFlowBytesMax);
-    return linesOf({ ...heading, next }, flows);
+    return recordedLinesOf({ ...heading, next }, flows);
   });
   expect([answer.flows.map(({ port }) => port), answer.incomplete]).toEqual([all.map(({ port }) => port), []]);
 });
@@ -211,13 +211,13 @@ test.each([
   ["has no address", flow(container("web", { address: "anywhere" }))],
 ])("another host's connection that %s is left out, and reported", async (_, forged) => {
   const honest = flow(container("web"));
-  expect(await fetched(() => linesOf(heading, [forged, honest]))).toMatchObject({
+  expect(await fetched(() => recordedLinesOf(heading, [forged, honest]))).toMatchObject({
     flows: [honest],
     incomplete: ["the host reported connections that are not valid"],
   });
 });
 
 test("a host's endless pages find an end", async () => {
-  const { incomplete } = await fetched(() => linesOf({ ...heading, next: "more" }, []));
+  const { incomplete } = await fetched(() => recordedLinesOf({ ...heading, next: "more" }, []));
   expect(incomplete).toEqual(["the answer had no room for all connections of this host"]);
 });

@@ -10,15 +10,15 @@ import * as v from "valibot";
 import type { FlowEndView, RecordedFlowView } from "../../api/mesh-map.ts";
 import { familyOf, isPrivate } from "../../base/ip.ts";
 import type { Millis } from "../../base/time.ts";
-import { listOf } from "../../base/wire-fields.ts";
+import { listField } from "../../base/wire-fields.ts";
 import { FairTable } from "./fair-table.ts";
-import { connectionKeyOf, identityOf, ownerOf } from "./flow-identity.ts";
-import { lineBytesMax, linesOf, milliseconds, readLines, sentence } from "./recorded-lines.ts";
+import { chargedEndOf, connectionKeyOf, flowEndKey } from "./flow-identity.ts";
+import { lineBytesMax, milliseconds, readLines, recordedLinesOf, sentence } from "./recorded-lines.ts";
 
 export const weekMs: Millis = 7 * 24 * 3_600_000;
 /** The size limit of the record: the sum of the serialized lines of all connections. */
-export const recordBytesMax = 4 * 1_024 * 1_024;
-export const reasonsMax = 16;
+export const weekRecordBytesMax = 4 * 1_024 * 1_024;
+export const recordedReasonsMax = 16;
 const pausesMax = 256;
 /**
  * The longest downtime of the router that counts as plausible. A longer gap since the file was saved more likely means
@@ -40,8 +40,8 @@ const heading = v.object({
   /** When the file was saved, in milliseconds since 1970. */
   savedAt: v.number(),
   watchedMs: milliseconds,
-  pauses: listOf(v.object({ agoMs: milliseconds, lengthMs: milliseconds }), pausesMax),
-  reasons: listOf(v.object({ agoMs: milliseconds, text: sentence }), reasonsMax),
+  pauses: listField(v.object({ agoMs: milliseconds, lengthMs: milliseconds }), pausesMax),
+  reasons: listField(v.object({ agoMs: milliseconds, text: sentence }), recordedReasonsMax),
 });
 
 interface Deps {
@@ -66,7 +66,7 @@ export class WeekRecord {
   /** The DNS name of each recorded connection, keyed by the client's identity and the name's latest address. */
   readonly #names = new Map<string, string>();
 
-  constructor(deps: Deps, bytesMax = recordBytesMax) {
+  constructor(deps: Deps, bytesMax = weekRecordBytesMax) {
     this.#deps = deps;
     this.#rows = new FairTable(bytesMax);
   }
@@ -109,7 +109,7 @@ export class WeekRecord {
 
   /** Notes a reason why connections are missing from the record. The note expires after a week. */
   miss(reason: string): void {
-    const hasRoom = this.#reasons.has(reason) || this.#reasons.size < reasonsMax - 1;
+    const hasRoom = this.#reasons.has(reason) || this.#reasons.size < recordedReasonsMax - 1;
     this.#reasons.set(hasRoom ? reason : furtherReasons, this.#now);
   }
 
@@ -132,7 +132,7 @@ export class WeekRecord {
    * idle connection may outlast the DNS response by days.
    */
   recordedName(client: FlowEndView, address: string): string | undefined {
-    return this.#names.get(`${identityOf(client)} ${address}`);
+    return this.#names.get(`${flowEndKey(client)} ${address}`);
   }
 
   /**
@@ -176,7 +176,7 @@ export class WeekRecord {
     const flows = this.#rows
       .entries()
       .map(([, { flow, firstAt, lastAt }]) => ({ ...flow, firstMs: this.#ago(firstAt), lastMs: this.#ago(lastAt) }));
-    return linesOf(stored, flows);
+    return recordedLinesOf(stored, flows);
   }
 
   /** Loads the text that `saved` has produced. Call this method only on a new, empty record. */
@@ -222,7 +222,7 @@ export class WeekRecord {
   }
 
   #set(key: string, row: Row): void {
-    const owner = ownerOf(row.flow);
+    const owner = chargedEndOf(row.flow);
     const size = bytesOf(row.flow);
     if (size > lineBytesMax) {
       const larger = bytesOf(row.flow.from) > bytesOf(row.flow.to) ? row.flow.from : row.flow.to;
@@ -231,13 +231,13 @@ export class WeekRecord {
     }
     const { type, address, name } = row.flow.to;
     if (type === "name" && address !== null && name !== null)
-      this.#names.set(`${identityOf(row.flow.from)} ${address}`, name);
+      this.#names.set(`${flowEndKey(row.flow.from)} ${address}`, name);
     const isMinor = !row.flow.answered || row.flow.protocol === "dns";
     // All stopped containers share one quota. Otherwise short jobs with ever new names would each get a share of the
     // table, and displace the connections of running containers.
-    const claim = { owner: this.#deps.hasEnded(owner) ? "" : identityOf(owner), size, isMinor };
+    const claim = { owner: this.#deps.hasEnded(owner) ? "" : flowEndKey(owner), size, isMinor };
     for (const { flow } of this.#rows.set(key, row, claim)) {
-      const loser = ownerOf(flow);
+      const loser = chargedEndOf(flow);
       const whose = this.#deps.hasEnded(loser) ? "containers that have ended" : (loser.name ?? "unknown addresses");
       const connections = flow.answered ? "connections" : "unanswered connections";
       this.miss(`the record had no room for all ${flow.protocol === "dns" ? "DNS queries" : connections} of ${whose}`);

@@ -18,7 +18,7 @@ import type { ExposedFlag } from "../containers/exposed-flag.ts";
 import { exposedOwner, gatewayOwner, hostOwner } from "../containers/owners.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
-import { gatewayState, type Translation, translationTable } from "./gateway.ts";
+import { gatewayState, type SourceNat, sourceNatTable } from "./gateway.ts";
 import type { HostAddress } from "./host-address.ts";
 import type { Ingress } from "./ingress.ts";
 import type { HostAccessPlatform } from "./platform.ts";
@@ -56,7 +56,7 @@ export class BridgeAddresses {
   #allocating = 0;
   #translates = false;
   /** The subnets of the NAT rules that are in the kernel. */
-  translation: Pick<Translation, "leaving" | "entering"> = { leaving: [], entering: [] };
+  translation: Pick<SourceNat, "leaving" | "entering"> = { leaving: [], entering: [] };
   /** The addresses of each bridge. */
   #declared: ReadonlyMap<string, readonly string[]> = new Map();
 
@@ -240,7 +240,7 @@ export class BridgeAddresses {
       entering: await Promise.all(entering.map(translated)),
       isNode,
     };
-    await this.#deps.kernel.set("address translation", { tables: [translationTable(anyBridge, translation)] });
+    await this.#deps.kernel.set("address translation", { tables: [sourceNatTable(anyBridge, translation)] });
     this.translation = translation;
     this.#translates = isNeeded;
   }

@@ -12,10 +12,10 @@ import { bridgeOf, egressBridge, isOverlayDevice } from "../../host/devices/netw
 import { dnsPort } from "../../host/filter/dns-ports.ts";
 import { portProtocols } from "../../host/filter/firewalld-ports.ts";
 import type { DualAddress } from "../containers/dual-address.ts";
-import { type Hop, networkAt, type Side } from "../decision/connection.ts";
+import { type Hop, networkAtSide, type Side } from "../decision/connection.ts";
 import { factFields } from "../decision/interface-facts.ts";
 import { intervalsOf, intervalsSchema, isInIntervals } from "../decision/intervals.ts";
-import { isInRange, type Mesh, meshState, networkName } from "../decision/mesh.ts";
+import { isInMeshRange, type MeshModel, meshState, networkName } from "../decision/mesh.ts";
 import { type Contribution, type Denial, denied, type Model, missingFacts } from "../decision/model.ts";
 import { hasBridgeRoute, hostSource, interfaceTowards, separation } from "../decision/routing.ts";
 import { HostFacts, type Snapshot } from "../decision/snapshot.ts";
@@ -51,7 +51,7 @@ export type AccessFacts = Parsed<typeof AccessFacts>;
 const AccessFacts = v.object({
   /** Absent if the host has no address on a bridged mesh. */
   guard: v.optional(Guard),
-  /** The subnets of `Translation` in gateway.ts. */
+  /** The subnets of `SourceNat` in gateway.ts. */
   leaving: list(prefix),
   entering: list(prefix),
 });
@@ -80,8 +80,10 @@ const model: Model = {
     if (facts === undefined) return undefined;
     const mesh = snapshot.get(meshState);
     const isTranslated = isBridge(exit)
-      ? !isBridge(entry) && !isInRange(mesh, source) && facts.entering.some((net) => prefixContains(net, destination))
-      : !isInRange(mesh, destination) && facts.leaving.some((subnet) => prefixContains(subnet, source));
+      ? !isBridge(entry) &&
+        !isInMeshRange(mesh, source) &&
+        facts.entering.some((net) => prefixContains(net, destination))
+      : !isInMeshRange(mesh, destination) && facts.leaving.some((subnet) => prefixContains(subnet, source));
     return isTranslated ? hostSource(snapshot, host, exit, destination) : undefined;
   },
 
@@ -101,13 +103,13 @@ const model: Model = {
   },
 };
 
-const isBridge = (side: Side) => networkAt(side) !== undefined;
+const isBridge = (side: Side) => networkAtSide(side) !== undefined;
 
 /** Returns the interface that nftables sees on a side. */
 function interfaceAt(side: Side): string | undefined {
   if (side.kind === "outside") return side.interface;
   if (side.kind === "egress") return egressBridge;
-  return side.kind === "host" ? "lo" : bridgeOf(networkAt(side) ?? 0);
+  return side.kind === "host" ? "lo" : bridgeOf(networkAtSide(side) ?? 0);
 }
 
 const isOn = (held: Guard["exposed"], side: Side, address?: string) =>
@@ -133,15 +135,15 @@ function arriving(snapshot: Snapshot, guard: Guard, { host, entry, exit, origina
   // In IPv4, only the reverse path check protects the host's own programs, and the default route satisfies it.
   const isAlwaysChecked = exit.kind !== "host" || (familyOf(source) === "IPv6" && guard.delegated.length === 0);
   const isChecked = isAlwaysChecked || (back !== undefined && (back !== actual || isOverlayDevice(back)));
-  if (isChecked && isInRange(mesh, source) && !guard.delegated.includes(source))
+  if (isChecked && isInMeshRange(mesh, source) && !guard.delegated.includes(source))
     return denied("forged_source", host, `${source} is an address of the mesh, and cannot come from outside`);
   const isNamed = guard.origins.some(({ origin }) => isInOrigin(origin, source)) || isInIntervals(guard.twoWay, source);
-  if (!isNamed || !isInRange(mesh, destination) || actual === undefined || back === actual) return undefined;
+  if (!isNamed || !isInMeshRange(mesh, destination) || actual === undefined || back === actual) return undefined;
   return denied("forged_source", host, `the route from ${host.name} to ${source} does not lead through ${actual}`);
 }
 
 /** `deliveredRules`. */
-function isDelivered(mesh: Mesh, guard: Guard, hop: Hop): boolean {
+function isDelivered(mesh: MeshModel, guard: Guard, hop: Hop): boolean {
   const { entry, packet, original, translatedBy } = hop;
   const { destination } = packet;
   const { hidden, exposed, gateways, isNode } = guard;
@@ -156,13 +158,13 @@ function isDelivered(mesh: Mesh, guard: Guard, hop: Hop): boolean {
   if (gateways.length > 0 && !isNode && !isOwnContainer && (!isOn(exposed, entry) || isToGateway)) return false;
   if (hidden.includes(destination)) return false;
   if (translatedBy !== undefined || isOn([...exposed, ...gateways], entry, destination)) return true;
-  return !isInRange(mesh, destination) && isOn(gateways, entry) && (isNode || isOwnContainer);
+  return !isInMeshRange(mesh, destination) && isOn(gateways, entry) && (isNode || isOwnContainer);
 }
 
-function isDeliveredFromOutside(mesh: Mesh, guard: Guard, hop: Hop): boolean {
+function isDeliveredFromOutside(mesh: MeshModel, guard: Guard, hop: Hop): boolean {
   const { destination, protocol, port } = hop.packet;
   const { hidden, exposed, gateways, dnsAddresses } = guard;
-  if (!isInRange(mesh, destination) && !hidden.includes(destination)) return true;
+  if (!isInMeshRange(mesh, destination) && !hidden.includes(destination)) return true;
   // `dnsRules` redirects the queries of the default network's origins.
   const isQuery = port === dnsPort && (protocol === "tcp" || protocol === "udp") && dnsAddresses.includes(destination);
   if (isQuery && admittingBridges({ ...guard, twoWay: [] }, hop).includes(overlayBridge)) return true;
@@ -197,7 +199,7 @@ function isAtNodeAddress({ hasNodeRole, gateways }: Guard, entry: Side, address:
 }
 
 /** `forwardedRules`. */
-function isForwarded(mesh: Mesh, guard: Guard, hop: Hop): boolean {
+function isForwarded(mesh: MeshModel, guard: Guard, hop: Hop): boolean {
   const { entry, exit, packet, translatedBy } = hop;
   if (isBridge(entry)) return isBridge(exit) || mayLeave(mesh, guard, hop);
   if (!isBridge(exit)) return !guard.opened[familyOf(packet.source)].includes(interfaceAt(entry) ?? "");
@@ -205,7 +207,7 @@ function isForwarded(mesh: Mesh, guard: Guard, hop: Hop): boolean {
 }
 
 /** `leavingRules`. */
-function mayLeave(mesh: Mesh, guard: Guard, { entry, packet, original, translatedBy }: Hop): boolean {
+function mayLeave(mesh: MeshModel, guard: Guard, { entry, packet, original, translatedBy }: Hop): boolean {
   const { hidden, exposed, gateways, isNode } = guard;
   const dialled = original.destination;
   const isTranslated = translatedBy !== undefined;
@@ -217,7 +219,7 @@ function mayLeave(mesh: Mesh, guard: Guard, { entry, packet, original, translate
   if (isTranslated && isNodePort && isAtNodeAddress(guard, entry, dialled)) return true;
   if (isTranslated && isInIntervals(guard.sites, dialled)) return true;
   const isRouted = guard.exitAddresses.includes(dialled) || isInIntervals(guard.announced, packet.destination);
-  return (isRouted && isInRange(mesh, packet.source)) || guard.delegated.includes(packet.destination);
+  return (isRouted && isInMeshRange(mesh, packet.source)) || guard.delegated.includes(packet.destination);
 }
 
 /**
@@ -237,22 +239,22 @@ function blockedReply(snapshot: Snapshot, hop: Hop, client: string): Denial | un
     "not_exposed",
     host,
     `${host.name} has no approved route for the replies to ${client}`,
-    `If weave route ls shows an unapproved two-way route of ${host.name}, approve or remove it. Otherwise run ${exposeCommand(mesh, networkAt(exit) ?? 0)} there`,
+    `If weave route ls shows an unapproved two-way route of ${host.name}, approve or remove it. Otherwise run ${exposeCommand(mesh, networkAtSide(exit) ?? 0)} there`,
   );
 }
 
 /** The host forwards to a container only in a subnet where it has an address. Published ports have their own routes. */
 function missingRoute(snapshot: Snapshot, { host, exit, packet: { destination }, translatedBy }: Hop) {
   const mesh = snapshot.get(meshState);
-  const network = networkAt(exit);
-  if (network === undefined || translatedBy !== undefined || !isInRange(mesh, destination)) return undefined;
+  const network = networkAtSide(exit);
+  if (network === undefined || translatedBy !== undefined || !isInMeshRange(mesh, destination)) return undefined;
   if (hasBridgeRoute(snapshot, host.key, network, destination) !== false) return undefined;
   const remedy = `Run ${exposeCommand(mesh, network)} on ${host.name}, with an address in that subnet`;
   return denied("no_route", host, `${host.name} has no route to ${destination}`, remedy);
 }
 
 /** A host without an address on the mesh has no guard, but also no route into the mesh or back to a container. */
-function withoutGuard(mesh: Mesh, hop: Hop): Denial | undefined {
+function withoutGuard(mesh: MeshModel, hop: Hop): Denial | undefined {
   const { entry, exit, packet, translatedBy } = hop;
   if (packet.destination === linkLocalAddress || translatedBy === "recorded") return undefined;
   if (!isBridge(entry) && !isBridge(exit)) return undefined;
@@ -265,15 +267,15 @@ function inRoutedMesh({ host, entry, exit, packet }: Hop): Denial | undefined {
   return denied("not_exposed", host, `${host.name} accepts no connections from containers, because the mesh is routed`);
 }
 
-const exposeCommand = (mesh: Mesh, network: number) =>
+const exposeCommand = (mesh: MeshModel, network: number) =>
   `weave expose${network === 0 ? "" : ` --network ${networkName(mesh, network)}`}`;
 
 /** Returns the value for `--from` that admits the sender. */
 const originOf = ({ entry, packet }: Hop) => (entry.kind === "egress" ? egressBridge : packet.source);
 
-function hostRefusal(mesh: Mesh, guard: Guard | undefined, hop: Hop): Denial {
+function hostRefusal(mesh: MeshModel, guard: Guard | undefined, hop: Hop): Denial {
   const { host, entry, packet } = hop;
-  const network = networkAt(entry);
+  const network = networkAtSide(entry);
   if (network === undefined) {
     const command = exposeCommand(mesh, mesh.hostAddressAt(packet.destination)?.network ?? 0);
     const sentence = `${host.name} accepts no connections from ${packet.source} at its address on the mesh`;
@@ -289,9 +291,9 @@ function hostRefusal(mesh: Mesh, guard: Guard | undefined, hop: Hop): Denial {
   return denied("not_exposed", host, `${host.name} accepts no connections from ${from}`, remedy);
 }
 
-function forwardingRefusal(mesh: Mesh, hop: Hop): Denial {
+function forwardingRefusal(mesh: MeshModel, hop: Hop): Denial {
   const { host, entry, exit, packet, original } = hop;
-  const network = networkAt(exit);
+  const network = networkAtSide(exit);
   if (network !== undefined && "endpoint" in entry) return separation(mesh, entry.endpoint, packet.destination);
   if (network !== undefined) {
     const remedy = `Publish the port, or run ${exposeCommand(mesh, network)} --from ${originOf(hop)} on ${host.name}`;

@@ -28,7 +28,7 @@ import { isPrivateNetwork } from "../../base/public-address.ts";
 import { bridgeOf, defaultNetwork } from "../../host/devices/network-devices.ts";
 import { oneAtATime } from "../../host/serialize.ts";
 import type { AddressOwner } from "../../ipam-crdt/ipam-types.ts";
-import { covers, rangeOf } from "../../ipam-crdt/range.ts";
+import { covers, rangeOfCidr } from "../../ipam-crdt/range.ts";
 import { addressRequestsOf, granted } from "../containers/address-requests.ts";
 import { claimTimeoutMs, claimWaitMs } from "../containers/adoption.ts";
 import { type Gateways, gatewaysAt } from "../containers/dual-address.ts";
@@ -36,7 +36,7 @@ import { exposedOwner, gatewayOwner, hostAddressIn } from "../containers/owners.
 import { assertOutsideOthers, requestIn } from "../containers/placement.ts";
 import { defaultNetworkName, type Network } from "../networks/network.ts";
 import { BridgeAddresses, type BridgeAddressesDeps, isGateway, isOwn } from "./bridge-addresses.ts";
-import { type HostAddress, hostLabel } from "./host-address.ts";
+import { type HostAddress, hostAddressLabel } from "./host-address.ts";
 import { assertOrigins } from "./ingress.ts";
 import type { HostAccessPlatform } from "./platform.ts";
 
@@ -151,7 +151,7 @@ export class Exposure {
    */
   async assertIndependentOf(accepted: Cidr): Promise<void> {
     const { range } = this.#deps.settings();
-    if (!covers(rangeOf(accepted), rangeOf(range))) return;
+    if (!covers(rangeOfCidr(accepted), rangeOfCidr(range))) return;
     if (isPrivateNetwork(range) && (await this.#deps.hostAddress.routeAroundRange()) === undefined) return;
     const held = this.#bridges.held().filter(({ cidr }) => cidrContains(range, cidr.address));
     const obstacle = held.find(isGateway) ?? held[0];
@@ -272,7 +272,7 @@ export class Exposure {
   async #assertDrawsNoTraffic(subnet: Cidr, network: Network): Promise<void> {
     // On a Kubernetes node no check is needed, because the node's root has configured the range.
     if (this.#deps.ingress.isNode) return;
-    if (this.#heldIn(network.number).some((held) => covers(rangeOf(subnetOf(held)), rangeOf(subnet)))) return;
+    if (this.#heldIn(network.number).some((held) => covers(rangeOfCidr(subnetOf(held)), rangeOfCidr(subnet)))) return;
     const command = network.number === defaultNetwork ? "weave expose" : `weave expose --network ${network.name}`;
     const refusal = (traffic: string) =>
       apiError(
@@ -318,7 +318,7 @@ export class Exposure {
     const known = new Set(this.#heldIn(network).map(formatCidr));
     for (const found of await this.#deps.platform.listAddresses(bridgeOf(network))) {
       const address = parseAddressWithPrefix(found.address);
-      if (address === undefined || found.label === hostLabel) continue;
+      if (address === undefined || found.label === hostAddressLabel) continue;
       if (known.has(formatCidr(address)) || !cidrContains(this.#deps.settings().range, address.address)) continue;
       const facts = { container: gatewayOwner, address: formatCidr(address) };
       const claim = this.#deps

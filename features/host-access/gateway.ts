@@ -14,12 +14,12 @@ import { formatCidr } from "../../base/address.ts";
 import { familyOf } from "../../base/ip.ts";
 import { carriesIpv6, readSysctl } from "../../host/devices/sysctl.ts";
 import { type KernelState, sectionOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
-import type { Address } from "../../host/netlink/address.ts";
+import type { InterfaceAddress } from "../../host/netlink/address.ts";
 import { getLink, setLink } from "../../host/netlink/link.ts";
 import { isFromProgram, masquerade, match, type Rule } from "../../host/nftables/rules.ts";
 import type { DualAddress } from "../containers/dual-address.ts";
 
-export interface Translation {
+export interface SourceNat {
   /** The address range of the whole mesh. */
   readonly range: DualAddress;
   readonly leaving: readonly DualAddress[];
@@ -40,7 +40,7 @@ const table = sectionOf("inet", "gateway");
  * the router advertisements of its own network (accept_ra).
  */
 export function gatewayState(
-  addresses: readonly Address[],
+  addresses: readonly InterfaceAddress[],
   gateways: readonly string[] = [],
   isNode = false,
 ): KernelState {
@@ -69,11 +69,11 @@ export async function forwardsIpv6(mtu: number): Promise<boolean> {
 }
 
 /** Returns the source NAT rules for the bridge. If no rule is needed, the section is left out of the ruleset. */
-export function translationTable(bridge: string, wanted: Translation): TableSpec {
+export function sourceNatTable(bridge: string, wanted: SourceNat): TableSpec {
   return { ...table, chains: stageChains({ snat_gateway: rulesOf(bridge, wanted) }) };
 }
 
-function rulesOf(bridge: string, { range, leaving, entering, isNode }: Translation): readonly Rule[] {
+function rulesOf(bridge: string, { range, leaving, entering, isNode }: SourceNat): readonly Rule[] {
   const translate = masquerade({ isRandom: true });
   const rules: Rule[] = [];
   const mesh = formatCidr(range.ipv4);

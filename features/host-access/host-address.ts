@@ -30,7 +30,7 @@ import { overlayBridge } from "../../host/devices/bridge.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import { mainTable } from "../../host/netlink/route.ts";
 import { coalesced } from "../../host/serialize.ts";
-import { covers, rangeOf } from "../../ipam-crdt/range.ts";
+import { covers, rangeOfCidr } from "../../ipam-crdt/range.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import { hostAddressIn, hostOwner } from "../containers/owners.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -53,8 +53,8 @@ type HostAddressDeps = FeatureContext & {
 };
 
 /** The address label (as in `ip address ... label`) that marks the host's own address on the bridge. */
-export const hostLabel = `${overlayBridge}:host`;
-const claims = { addressLabels: [hostLabel] };
+export const hostAddressLabel = `${overlayBridge}:host`;
+const claims = { addressLabels: [hostAddressLabel] };
 /** The metric of the route to the mesh's whole range. It is high, so that the host's other routes to the range win. */
 const rangeMetric = 6783;
 /**
@@ -163,7 +163,7 @@ export class HostAddress {
    */
   async acceptanceChanged(network: Cidr): Promise<void> {
     const { range } = this.#deps.settings();
-    const isTakenBack = covers(rangeOf(network), rangeOf(range)) && !this.#deps.isAccepted(range);
+    const isTakenBack = covers(rangeOfCidr(network), rangeOfCidr(range)) && !this.#deps.isAccepted(range);
     if (isTakenBack && (await this.routeAroundRange()) !== undefined) this.#mustRelease.set(this.#held() !== undefined);
     this.#refusal = undefined;
     this.#recheck.advance();
@@ -355,7 +355,7 @@ export class HostAddress {
     const { request, self, networks } = this.#deps;
     const subnet = this.#deps.settings().defaultSubnet;
     const former = (await this.#deps.platform.listAddresses(overlayBridge))
-      .flatMap(({ label, address }) => (label === hostLabel && parseAddressWithPrefix(address)) || [])
+      .flatMap(({ label, address }) => (label === hostAddressLabel && parseAddressWithPrefix(address)) || [])
       .filter(({ address }) => cidrContains(subnet, address));
     const used = new Set(this.#deps.ipam().usedAddresses());
     const free = preferredAddresses(self, subnet).filter(
@@ -393,7 +393,7 @@ function stateOf(own: Cidr, range: Cidr): KernelState {
     // Without `promote_secondaries`, removing this address would also remove the bridge's other addresses in the
     // subnet.
     sysctls: { [`net/ipv4/conf/${device}/arp_notify`]: "1", [`net/ipv4/conf/${device}/promote_secondaries`]: "1" },
-    addresses: [{ device, address: formatCidr(own), label: hostLabel }],
+    addresses: [{ device, address: formatCidr(own), label: hostAddressLabel }],
     routes: own.prefixLength === range.prefixLength ? [] : [toRange],
   };
 }

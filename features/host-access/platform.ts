@@ -2,7 +2,7 @@
 import type { Ipv4 } from "../../base/address.ts";
 import { closeWithoutAddress } from "../../host/devices/bridge.ts";
 import { readFirewalldPorts } from "../../host/filter/firewalld-ports.ts";
-import { type Address, listAddresses } from "../../host/netlink/address.ts";
+import { type InterfaceAddress, listAddresses } from "../../host/netlink/address.ts";
 import { listLinks } from "../../host/netlink/link.ts";
 import { hasChain } from "../../host/nftables/listing.ts";
 import { ipv4NameServers } from "../../host/system/resolved.ts";
@@ -14,7 +14,7 @@ import { allowUTurns } from "./u-turn-port.ts";
 
 export interface HostAccessPlatform {
   /** Returns the addresses of one device, or of all. */
-  listAddresses(device?: string): Promise<readonly Address[]>;
+  listAddresses(device?: string): Promise<readonly InterfaceAddress[]>;
   /** Returns the names of all bridges, including those of other programs. */
   listBridges(): Promise<readonly string[]>;
   /** Whether the kernel has the rules of ingress-rules.ts, from this router or an earlier one. */

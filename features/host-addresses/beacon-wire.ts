@@ -13,8 +13,8 @@ import type { Crypto } from "../../crypto/crypto.ts";
 
 /** The first eight bytes of every beacon. They must match datapath/native/wire.h. */
 const header = new Uint8Array([1, 3, 5, 0, 0, 0, 0, 0]);
-export const nonceBytes = 16;
-const contentAt = header.length + nonceBytes;
+export const beaconNonceBytes = 16;
+const contentAt = header.length + beaconNonceBytes;
 const contentBytes = 34;
 const macBytes = 16;
 

@@ -26,7 +26,7 @@ import type { Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { UsableAddress } from "../../host/underlay/underlay-devices.ts";
 import type { SpareAddress } from "../../mesh/mesh-types.ts";
-import { decodeBeacon, encodeBeacon, nonceBytes } from "./beacon-wire.ts";
+import { beaconNonceBytes, decodeBeacon, encodeBeacon } from "./beacon-wire.ts";
 
 /**
  * The interval between beacons is a fifth of the time for which a member has been missing, within these limits. Each
@@ -114,7 +114,7 @@ export class Beacons {
     this.#jitter = randomFraction(random);
     return lans.map((lan) => ({
       ...lan,
-      datagram: encodeBeacon(crypto, key, lan.source, { nonce: random.bytes(nonceBytes), sender, port }),
+      datagram: encodeBeacon(crypto, key, lan.source, { nonce: random.bytes(beaconNonceBytes), sender, port }),
     }));
   }
 

@@ -17,7 +17,14 @@ import { areSameItems } from "../../base/lists.ts";
 import type { Millis } from "../../base/time.ts";
 import type { MeshInput, SpareAddress } from "../../mesh/mesh-types.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
-import { type Address, chosen, hostAddresses, isShareable, perAuthorMax, type Statement } from "./statements.ts";
+import {
+  type AddressStatement,
+  chosen,
+  hostAddresses,
+  isShareableAddress,
+  perAuthorMax,
+  type StatedAddress,
+} from "./statements.ts";
 
 export interface HostAddressesParts {
   /**
@@ -91,7 +98,7 @@ export class HostAddresses implements Feature {
 
   /** Records the addresses that the user gave with `weave invite --address`, so that they are shared. */
   invited(targets: readonly string[]): void {
-    this.#prepend("addresses/invited", this.#withPorts(targets).filter(isShareable));
+    this.#prepend("addresses/invited", this.#withPorts(targets).filter(isShareableAddress));
     this.#invitedRevision.advance();
   }
 
@@ -147,14 +154,15 @@ export class HostAddresses implements Feature {
     this.#lastFed = text;
   }
 
-  #ofOthers(): readonly Statement[] {
+  #ofOthers(): readonly AddressStatement[] {
     const all = this.#shared
       .all()
       .flatMap(([{ host: author }, { addresses }]) => addresses.map((address) => ({ ...address, author })));
     // Return early: most meshes have no statement, and the membership costs O(hosts).
     if (all.length === 0) return [];
     const belongs = this.#membership();
-    const counts = ({ author, peer }: Statement) => author !== this.#context.self && belongs(author) && belongs(peer);
+    const counts = ({ author, peer }: AddressStatement) =>
+      author !== this.#context.self && belongs(author) && belongs(peer);
     return chosen(all.filter(counts), this.#context.isAdmin);
   }
 
@@ -169,7 +177,7 @@ export class HostAddresses implements Feature {
     return (host) => this.#parts.isMember(host) && (owners.has(host) || peers()?.has(host) === true);
   }
 
-  #toShare(mapped: Endpoint | undefined): readonly Statement[] {
+  #toShare(mapped: Endpoint | undefined): readonly AddressStatement[] {
     const { self, isAdmin } = this.#context;
     const own = new Set([...(mapped ? [formatEndpoint(mapped)] : []), ...this.#list("addresses/invited")]);
     const answered = this.#answered();
@@ -188,15 +196,15 @@ export class HostAddresses implements Feature {
    * Returns the targets at which a member has answered, even before this launch. DNS names come first, because they
    * outlast IP addresses.
    */
-  #answered(): readonly Address[] {
+  #answered(): readonly StatedAddress[] {
     const before = this.#shared.get({ host: this.#context.self })?.addresses ?? [];
     const answered = [...this.#parts.targets()].flatMap(([given, answering]) => {
       const [target = ""] = this.#withPorts([given]);
       const peer = answering ?? before.find((address) => address.target === target)?.peer;
       if (peer === undefined || peer === this.#context.self) return [];
-      return isShareable(target) && this.#parts.isMember(peer) ? [{ target, peer }] : [];
+      return isShareableAddress(target) && this.#parts.isMember(peer) ? [{ target, peer }] : [];
     });
-    const isLiteral = ({ target }: Address) => isIp(parseTarget(target, 1)?.host ?? "");
+    const isLiteral = ({ target }: StatedAddress) => isIp(parseTarget(target, 1)?.host ?? "");
     return [...answered.filter((address) => !isLiteral(address)), ...answered.filter(isLiteral)];
   }
 

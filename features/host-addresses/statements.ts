@@ -15,18 +15,18 @@ const perHostMax = 6;
 const usedMax = 64;
 
 /** Returns false for a loopback, link-local or unspecified address, which means a different machine on each host. */
-export function isShareable(target: string): boolean {
+export function isShareableAddress(target: string): boolean {
   const host = parseTarget(target, 1)?.host;
   const local = /^(localhost\.?$|(::ffff:)?(0|127|169\.254)\.[\d.]+$|::1?$|fe80:)/i;
   return host !== undefined && !local.test(parseIp(host) ?? host);
 }
 
-const Address = v.object({
+const StatedAddress = v.object({
   /** The IP address or DNS name to dial, with its port. */
-  target: v.pipe(v.string(), v.check(isShareable)),
+  target: v.pipe(v.string(), v.check(isShareableAddress)),
   peer: v.custom<PeerKey>((key) => typeof key === "string" && /^[0-9a-f]{64}$/.test(key)),
 });
-export type Address = v.InferOutput<typeof Address>;
+export type StatedAddress = v.InferOutput<typeof StatedAddress>;
 
 /**
  * The addresses of members that each host shares. A confined host may not share this value, because it would control
@@ -35,7 +35,7 @@ export type Address = v.InferOutput<typeof Address>;
 export const hostAddresses = new SharedValue({
   name: "KEY/addresses",
   schema: v.object({
-    addresses: validItems(Address, perAuthorMax),
+    addresses: validItems(StatedAddress, perAuthorMax),
     /** The sharing host's address and port (TCP and UDP) on the outside of its home router. */
     mapped: v.optional(v.object({ host: v.pipe(v.string(), v.ipv4()), port: wholeNumber(1, 65_535) })),
   }),
@@ -44,7 +44,7 @@ export const hostAddresses = new SharedValue({
 });
 
 /** A claim by the host `author` that the host `peer` listens at `target`. */
-export interface Statement extends Address {
+export interface AddressStatement extends StatedAddress {
   readonly author: PeerKey;
 }
 
@@ -52,14 +52,17 @@ export interface Statement extends Address {
  * Selects at most one statement for each target, within the limits for each host and in total. Statements by admins
  * come first, and then those of a host about itself, so other members cannot displace them.
  */
-export function chosen(all: readonly Statement[], isAdmin: (host: PeerKey) => boolean): readonly Statement[] {
-  const rank = ({ author, peer }: Statement) => (isAdmin(author) ? 0 : 2) + (author === peer ? 0 : 1);
+export function chosen(
+  all: readonly AddressStatement[],
+  isAdmin: (host: PeerKey) => boolean,
+): readonly AddressStatement[] {
+  const rank = ({ author, peer }: AddressStatement) => (isAdmin(author) ? 0 : 2) + (author === peer ? 0 : 1);
   const ranked = all.toSorted((a, b) => {
     if (rank(a) !== rank(b)) return rank(a) - rank(b);
     if (a.author === b.author) return 0;
     return a.author < b.author ? -1 : 1;
   });
-  const used = new Map<string, Statement>();
+  const used = new Map<string, AddressStatement>();
   const counts = new Map<PeerKey, number>();
   for (const statement of ranked) {
     const count = counts.get(statement.peer) ?? 0;

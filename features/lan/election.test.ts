@@ -2,15 +2,15 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
-import { Election, helloEveryMs, silenceMs } from "./election.ts";
-import type { Hello } from "./hello.ts";
+import { helloEveryMs, LanElection, silenceMs } from "./election.ts";
+import type { LanHello } from "./hello.ts";
 import type { LanRole } from "./lan-rules.ts";
 
 class Port {
   readonly self: { readonly host: PeerKey; readonly session: number };
-  readonly election: Election;
-  readonly sent: Hello[] = [];
-  inbox: Hello[] = [];
+  readonly election: LanElection;
+  readonly sent: LanHello[] = [];
+  inbox: LanHello[] = [];
   reach = 1;
   isDeaf = false;
   /** Its router does not run before this time. */
@@ -18,7 +18,7 @@ class Port {
 
   constructor(name: number) {
     this.self = { host: String(name) as PeerKey, session: 1 };
-    this.election = new Election(0, this.self, false);
+    this.election = new LanElection(0, this.self, false);
   }
 
   get role(): LanRole {

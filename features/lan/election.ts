@@ -8,15 +8,15 @@
  * of the mesh, so a host that comes back interrupts no traffic.
  */
 import type { Millis } from "../../base/time.ts";
-import type { Hello } from "./hello.ts";
-import { type LanRole, leaseMs } from "./lan-rules.ts";
+import type { LanHello } from "./hello.ts";
+import { type LanRole, lanPortLeaseMs } from "./lan-rules.ts";
 
 export const helloEveryMs = 100;
 /**
  * A port that has sent no hello for this time counts as gone. By then the lease that its hellos renew has expired
  * (lan-rules.ts), so its host's kernel blocks the port as soon as another port claims the LAN.
  */
-export const silenceMs = 2 * leaseMs;
+export const silenceMs = 2 * lanPortLeaseMs;
 /** The number of hellos with the role `claiming` that a port sends before it forwards. */
 const claimsMin = 3;
 /**
@@ -27,19 +27,19 @@ const preemptAfterMs = 1_000;
 /** The number of sessions whose last sequence number is remembered in order to reject replayed hellos. */
 const sessionsMax = 1_024;
 
-type Candidate = Pick<Hello, "host" | "session" | "reach">;
-export type Neighbour = Omit<Hello, "macs">;
+type Candidate = Pick<LanHello, "host" | "session" | "reach">;
+export type LanNeighbour = Omit<LanHello, "macs">;
 
-const idOf = ({ host, session }: Pick<Hello, "host" | "session">) => `${host}/${session}`;
+const idOf = ({ host, session }: Pick<LanHello, "host" | "session">) => `${host}/${session}`;
 
 function isBetter(a: Candidate, b: Candidate): boolean {
   return a.reach === b.reach ? idOf(a) < idOf(b) : a.reach > b.reach;
 }
 
-export class Election {
-  readonly #self: Pick<Hello, "host" | "session">;
+export class LanElection {
+  readonly #self: Pick<LanHello, "host" | "session">;
   /** The newest hello of each other port's session, by `idOf`. The session that was heard most recently comes last. */
-  readonly #heard = new Map<string, { readonly hello: Neighbour; readonly at: Millis }>();
+  readonly #heard = new Map<string, { readonly hello: LanNeighbour; readonly at: Millis }>();
   #role: LanRole;
   #listensUntil: Millis;
   #claims = 0;
@@ -47,14 +47,14 @@ export class Election {
   #aheadSince: Millis | undefined;
 
   /** `isForwarding` is true if the kernel still forwards on the port, as it did before the router restarted. */
-  constructor(now: Millis, self: Pick<Hello, "host" | "session">, isForwarding: boolean) {
+  constructor(now: Millis, self: Pick<LanHello, "host" | "session">, isForwarding: boolean) {
     this.#self = self;
     this.#role = isForwarding ? "forwarding" : "standby";
     this.#listensUntil = now + silenceMs;
   }
 
   /** Records a hello whose signature has been verified. Returns false if the hello is a replay or this port's own. */
-  receive(now: Millis, hello: Neighbour): boolean {
+  receive(now: Millis, hello: LanNeighbour): boolean {
     const id = idOf(hello);
     if (id === idOf(this.#self) || hello.sequence <= (this.#heard.get(id)?.hello.sequence ?? -1)) return false;
     this.#heard.delete(id);
@@ -80,7 +80,7 @@ export class Election {
   }
 
   /** Returns the last hello of each other port on the LAN that was heard within `silenceMs`. */
-  neighbours(now: Millis): readonly Neighbour[] {
+  neighbours(now: Millis): readonly LanNeighbour[] {
     return [...this.#heard.values()].filter(({ at }) => now - at < silenceMs).map(({ hello }) => hello);
   }
 
@@ -100,7 +100,7 @@ export class Election {
     return this.#role;
   }
 
-  #shouldForward(now: Millis, self: Candidate, neighbours: readonly Neighbour[]): boolean {
+  #shouldForward(now: Millis, self: Candidate, neighbours: readonly LanNeighbour[]): boolean {
     const forwarders = neighbours.filter(({ role }) => role === "forwarding");
     const isAhead = forwarders.length > 0 && forwarders.every(({ reach }) => self.reach > reach);
     this.#aheadSince = isAhead ? (this.#aheadSince ?? now) : undefined;

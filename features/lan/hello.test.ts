@@ -2,13 +2,13 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { realCrypto } from "../../crypto/primitives.ts";
 import { decodeHello, encodeHello, macsPerHelloMax } from "./hello.ts";
 import { lanRoles } from "./lan-rules.ts";
 import { lanPorts } from "./settings.ts";
 
-const identity = identityOf(realCrypto, new Uint8Array(32).fill(7));
+const identity = deriveIdentity(realCrypto, new Uint8Array(32).fill(7));
 const byte = fc.nat(255).map((value) => value.toString(16).padStart(2, "0"));
 const hellos = fc.record({
   session: fc.nat(2 ** 31 - 1),

@@ -13,7 +13,7 @@ import { interfaceNamePattern } from "../../host/netlink/link.ts";
 import type { LanMac } from "./lan-macs.ts";
 import { helloEtherType, helloHeader, type LanRole, lanRoles } from "./lan-rules.ts";
 
-export interface Hello {
+export interface LanHello {
   readonly host: PeerKey;
   /** Identifies one run of the port: 32 random bits that are chosen each time the router starts to use the port. */
   readonly session: number;
@@ -55,7 +55,7 @@ export function encodeHello(
   crypto: Crypto,
   identity: Identity,
   source: string,
-  hello: Omit<Hello, "host">,
+  hello: Omit<LanHello, "host">,
 ): Uint8Array {
   const content = joinBytes([
     Uint8Array.of(lanRoles.indexOf(hello.role)),
@@ -80,7 +80,7 @@ export function decodeHello(
   crypto: Crypto,
   frame: Uint8Array,
   isKnown: (host: PeerKey, network: number) => boolean,
-): Hello | undefined {
+): LanHello | undefined {
   if (frame.length < recordAt) return undefined;
   const record = openRecord(crypto, frame.subarray(recordAt, recordAt + viewOf(frame).getUint16(lengthAt)));
   if (record === undefined || record.content.length < macsAt) return undefined;

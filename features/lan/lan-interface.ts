@@ -34,7 +34,7 @@ export function isLanPort(link: Link): boolean {
 }
 
 /** Returns why the interface cannot be a LAN port, with a remedy. Returns undefined if it can be one. */
-export async function refusalOf(link: Link): Promise<string | undefined> {
+export async function lanPortRefusal(link: Link): Promise<string | undefined> {
   const { name, master, kind } = link;
   if (ourNames.test(name)) return "it belongs to weave. Name an Ethernet port of the host";
   if (!link.isEthernet || unfitKinds.includes(kind))
@@ -128,7 +128,7 @@ export async function releaseInterface(kernel: Kernel, name: string): Promise<vo
     if (ourNames.test(link.master ?? "")) await leaveBridge(name);
     await gateDevice(kernel, name, "none");
     // An interface that was down is set down again, unless the host has begun to use it in the meantime.
-    const isUnused = state === "down" && (await refusalOf(link)) === undefined;
+    const isUnused = state === "down" && (await lanPortRefusal(link)) === undefined;
     if ((await readSysctl(ipv6Setting(name))) !== undefined) await kernel.sysctls.write({ [ipv6Setting(name)]: ipv6 });
     kernel.sysctls.release([ipv6Setting(name)]);
     await setLink(name, { alias, ...(isUnused && { isUp: false }) });

@@ -11,7 +11,7 @@ import type { Millis } from "../../base/time.ts";
 import { bridgeOf, tapOf } from "../../host/devices/network-devices.ts";
 import type { Link } from "../../host/netlink/link.ts";
 import type { FeatureContext } from "../feature.ts";
-import { Election, helloEveryMs, type Neighbour, silenceMs } from "./election.ts";
+import { helloEveryMs, LanElection, type LanNeighbour, silenceMs } from "./election.ts";
 import { Handover } from "./handover.ts";
 import { decodeHello, encodeHello } from "./hello.ts";
 import type { LanRole } from "./lan-rules.ts";
@@ -47,7 +47,7 @@ export class LanPort {
   readonly network: number;
   readonly #parts: LanPortParts;
   readonly #socket: LanFrames;
-  readonly #election: Election;
+  readonly #election: LanElection;
   readonly #handover: Handover;
   readonly #running: Promise<void>;
   /** The role that this port announced in its last hello. */
@@ -68,7 +68,11 @@ export class LanPort {
     this.network = network;
     this.session = parts.random.uint32();
     this.#socket = parts.platform.openSocket(link.index);
-    this.#election = new Election(parts.clock.now(), { host: parts.identity.key, session: this.session }, isForwarding);
+    this.#election = new LanElection(
+      parts.clock.now(),
+      { host: parts.identity.key, session: this.session },
+      isForwarding,
+    );
     this.#handover = new Handover(link.name, parts.clock, parts.platform);
     this.#role = isForwarding ? "forwarding" : "standby";
     this.#isInBridge = link.master !== undefined;
@@ -81,7 +85,7 @@ export class LanPort {
     return this.neighbours().some(({ role }) => role === "forwarding") ? "standby" : "listening";
   }
 
-  neighbours(): readonly Neighbour[] {
+  neighbours(): readonly LanNeighbour[] {
     return this.#election.neighbours(this.#parts.clock.now());
   }
 

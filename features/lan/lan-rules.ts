@@ -54,7 +54,7 @@ export function helloHeader(role: LanRole): number {
  * How long each hello renews the port's lease, during which the router, not the kernel, judges other ports' claims. It
  * is shorter than the silence after which another port claims the LAN (election.ts).
  */
-export const leaseMs = 1_000;
+export const lanPortLeaseMs = 1_000;
 
 export const lanTablePrefix = "weave_lan_";
 
@@ -72,7 +72,7 @@ const seen = { key: "ether_addr", flags: ["dynamic", "timeout"], size: lanMacsMa
 
 export const lanSets = {
   open: { name: "open", key: "ifname", flags: ["dynamic"], size: 8 },
-  leased: { name: "leased", key: "ifname", flags: ["dynamic", "timeout"], size: 64, timeoutMs: leaseMs },
+  leased: { name: "leased", key: "ifname", flags: ["dynamic", "timeout"], size: 64, timeoutMs: lanPortLeaseMs },
   /** `devices` has the source MACs of frames from the LAN, and `remotes` those of frames sent to the LAN. */
   devices: { name: "devices", ...seen },
   remotes: { name: "remotes", ...seen },

@@ -6,8 +6,8 @@ import { listElements } from "../../host/nftables/listing.ts";
 import { possibleUnderlayAddresses } from "../../host/underlay/underlay-devices.ts";
 import {
   joinBridge,
+  lanPortRefusal,
   leaveBridge,
-  refusalOf,
   releaseInterface,
   releaseLanPorts,
   takeInterface,
@@ -21,7 +21,7 @@ export type LanPlatform = typeof realLanPlatform;
 export const realLanPlatform = {
   getLink,
   ownAddresses: possibleUnderlayAddresses,
-  refusalOf,
+  refusalOf: lanPortRefusal,
   takeInterface,
   releaseInterface,
   releaseLanPorts,

@@ -3,8 +3,8 @@
  * policies. This model adds the hosts that older hosts cut off, and what this host cannot know.
  */
 import type { PeerKey } from "../../base/host-id.ts";
-import { type Hop, networkAt } from "../decision/connection.ts";
-import type { Host } from "../decision/mesh.ts";
+import { type Hop, networkAtSide } from "../decision/connection.ts";
+import type { MeshHost } from "../decision/mesh.ts";
 import { type Contribution, denied, type Model, type Stop } from "../decision/model.ts";
 import { SharedState } from "../decision/snapshot.ts";
 import type { Closure } from "../requirement.ts";
@@ -34,7 +34,7 @@ export function levelsContribution(read: () => MixedReleases): Contribution {
 }
 
 function checkTerms({ termsLevels, levelOf }: MixedReleases, { host, entry, exit }: Hop): readonly Stop[] {
-  const sides = [entry, exit].filter((side) => networkAt(side) !== undefined);
+  const sides = [entry, exit].filter((side) => networkAtSide(side) !== undefined);
   const involved = sides.flatMap((side) => (side.kind === "mesh" ? [host, side.host] : [host]));
   return involved.flatMap(({ key, name }): Stop | [] => {
     if (!termsLevels.has(key)) return [];
@@ -53,7 +53,7 @@ function checkPolicies({ closures }: MixedReleases, { host, entry, exit }: Hop):
   return closures.filter(applies).map(({ name }) => unreadable(name, host));
 }
 
-function unreadable(record: string, host: Host): Stop {
+function unreadable(record: string, host: MeshHost): Stop {
   const sentence = `this host's release cannot read ${record}, which may apply on ${host.name}`;
   return { verdict: "unknown", reason: "host_facts", host, sentence, remedy: "Run the command on an upgraded host" };
 }

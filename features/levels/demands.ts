@@ -1,7 +1,7 @@
 /** Finds the admins' shared values that some host cannot enforce. Pure. */
 import { featureLevel } from "../../api/feature-level.ts";
 import { jsonIn } from "../../base/json/values.ts";
-import { needsAdmin } from "../../gossip/shared-values.ts";
+import { isAdminOnlyName } from "../../gossip/shared-values.ts";
 import { networkIn, requirementIn, type Scope } from "../requirement.ts";
 import type { SharedValue } from "../shared-value.ts";
 
@@ -23,7 +23,7 @@ export interface Demand {
  * key are never demands: any member could otherwise cut off other hosts' containers.
  */
 export function demandOf(name: string, value: Uint8Array | undefined, kindOf: KindOf): Demand | undefined {
-  if (!needsAdmin(name) || value === undefined) return undefined;
+  if (!isAdminOnlyName(name) || value === undefined) return undefined;
   const stated = requirementIn(jsonIn(value));
   const kind = kindOf(name);
   const invalid = kind?.declaration.check?.(name, value);

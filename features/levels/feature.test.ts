@@ -6,7 +6,7 @@ import { noTerms } from "../../mesh/members/terms.ts";
 import { kindOf } from "../../router/core/shared-values.ts";
 import type { FeatureContext } from "../feature.ts";
 import { policiesOn } from "../policy/compiler/subjects.ts";
-import { type MeshDeps, MeshObjects } from "../policy/mesh-objects.ts";
+import { MeshObjects, type MeshObjectsDeps } from "../policy/mesh-objects.ts";
 import { Objects } from "../policy/objects/objects.ts";
 import { routeApprovals } from "../subnet-routes/approval.ts";
 import { home, laptop, office, TestMesh } from "../testing/test-mesh.ts";
@@ -28,7 +28,7 @@ async function launch(stored: Readonly<Record<string, unknown>> = {}) {
   const context = { ...mesh.launch(home), members: () => ({ hosts }) } as unknown as FeatureContext;
   const levels = new FeatureLevels(context, kindOf);
   const objects = new Objects("mesh", () => []);
-  const policies = new MeshObjects(objects, { ...context, directory: { all: () => [] } } as unknown as MeshDeps);
+  const policies = new MeshObjects(objects, { ...context, directory: { all: () => [] } } as unknown as MeshObjectsDeps);
   await policies.apply(["shop", "blog"].map((name) => ({ apiVersion: "v1", kind: "Namespace", metadata: { name } })));
   policies.readAll();
   policies.setClosures(levels.closures.get());

@@ -4,7 +4,7 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
-import { featureLevel, firstLevel, type Need, refuseOutdated } from "../../api/feature-level.ts";
+import { featureLevel, firstLevel, type PendingRecord, refuseOutdated } from "../../api/feature-level.ts";
 import type { Activity } from "../../base/barrier.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { derived, type Input, Revision } from "../../base/input.ts";
@@ -128,7 +128,7 @@ export class FeatureLevels implements Feature {
   }
 
   /** @throws HOSTS_OUTDATED if a member is below a level that is needed */
-  refuseOutdated(needs: readonly Need[]): void {
+  refuseOutdated(needs: readonly PendingRecord[]): void {
     refuseOutdated(needs, this.#members());
   }
 

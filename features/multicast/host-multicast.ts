@@ -11,7 +11,7 @@ import { Variable } from "../../base/input.ts";
 import type { FromProcess, NetworkGroups, PeerCounters } from "../../datapath/process-messages.ts";
 import { networkOfBridge } from "../../host/devices/network-devices.ts";
 import { grantsNetwork } from "../../mesh/members/terms.ts";
-import type { PeerView } from "../../mesh/mesh-types.ts";
+import type { MeshPeerView } from "../../mesh/mesh-types.ts";
 import { isPresent } from "../../mesh/topology-view.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { EndpointsView, Feature, FeatureContext } from "../feature.ts";
@@ -165,7 +165,7 @@ export class HostMulticast implements Feature {
     }
   }
 
-  #push({ key, shortId }: PeerView): void {
+  #push({ key, shortId }: MeshPeerView): void {
     const networks = this.#shared.get({ host: key });
     this.#pushed.set(shortId, networks);
     this.#deps.datapath.send({ kind: "groups", peer: shortId, networks });

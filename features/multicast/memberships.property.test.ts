@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
-import { isShareable } from "../../gossip/shared-values.ts";
+import { isShareableValue } from "../../gossip/shared-values.ts";
 import { groupsMax, memberships } from "./memberships.ts";
 
 const networks = fc.uniqueArray(
@@ -43,7 +43,7 @@ test("fields of a later release are left out", () => {
 test("the networks share one limit, and the largest value can be shared", () => {
   const groups = Array.from({ length: groupsMax }, () => "ff05:1111:2222:3333:4444:5555:6666:7777");
   const largest = memberships.write([{ network: 0, groups }]);
-  expect([isShareable("name", largest), memberships.read(largest)?.length]).toEqual([true, 1]);
+  expect([isShareableValue("name", largest), memberships.read(largest)?.length]).toEqual([true, 1]);
   expect(
     read({
       networks: [

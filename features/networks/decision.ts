@@ -1,6 +1,6 @@
 /** Describes the separation of networks (network-isolation.ts) and the confinement of hosts to `decide`. */
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
-import { type Hop, networkAt } from "../decision/connection.ts";
+import { type Hop, networkAtSide } from "../decision/connection.ts";
 import { interfaceFacts } from "../decision/interface-facts.ts";
 import { meshState, networkName } from "../decision/mesh.ts";
 import { type Contribution, type Denial, denied, type Model } from "../decision/model.ts";
@@ -25,7 +25,7 @@ function confinedPeer(snapshot: Snapshot, { host, entry, exit }: Hop): Denial | 
 
 function betweenNetworks(snapshot: Snapshot, { host, entry, exit, packet, translatedBy }: Hop): Denial | undefined {
   const mesh = snapshot.get(meshState);
-  const [from, to] = [networkAt(entry), networkAt(exit)];
+  const [from, to] = [networkAtSide(entry), networkAtSide(exit)];
   if (entry.kind === "egress" && to !== undefined && translatedBy === undefined) {
     const containers = snapshot.facts(host.key, interfaceFacts)?.containers ?? [];
     // A host without separate networks lacks these rules, and leaves the packet to its ingress guard.

@@ -29,7 +29,7 @@ import { declarations, declarationsMax, type HostDeclarations, removalsMax } fro
 import { MeshNetworks } from "./mesh-networks.ts";
 import { defaultNetworkName, isNetworkName, type Network } from "./network.ts";
 import { isolationState } from "./network-isolation.ts";
-import { assertUsable, newNetwork, refused } from "./new-network.ts";
+import { assertUsable, networkRefused, newNetwork } from "./new-network.ts";
 import type { NetworksPlatform } from "./platform.ts";
 
 interface NetworksOptions {
@@ -223,13 +223,16 @@ export class Networks implements Feature {
       throw apiError("NETWORK_INVALID", text, { network: name });
     }
     if (name === defaultNetworkName && ipv6)
-      throw refused(name, "it exists. For IPv6 run weave set --ipv6 on each host");
+      throw networkRefused(name, "it exists. For IPv6 run weave set --ipv6 on each host");
     if (name !== defaultNetworkName) await this.#deps.awaitRing(signal);
     this.#assertMayUse(name);
     return this.#serialize(async () => {
       const network = this.find(name) ?? newNetwork(name, subnet, this.#mesh(), this.#deps.ipam());
       if (subnet !== undefined && !isSameCidr(subnet, network.subnet))
-        throw refused(name, `it exists with the subnet ${formatCidr(network.subnet)}. Use that, or remove it first`);
+        throw networkRefused(
+          name,
+          `it exists with the subnet ${formatCidr(network.subnet)}. Use that, or remove it first`,
+        );
       if (this.find(name) !== undefined && !ipv6) return network;
       const { networks, removed } = this.#revised();
       const own = networks.find((declared) => declared.name === name) ?? {
@@ -241,7 +244,10 @@ export class Networks implements Feature {
       };
       const others = networks.filter((declared) => declared !== own);
       if (others.length >= declarationsMax)
-        throw refused(name, `this host knows ${declarationsMax} networks already. Remove one with weave network rm`);
+        throw networkRefused(
+          name,
+          `this host knows ${declarationsMax} networks already. Remove one with weave network rm`,
+        );
       await this.#share({ networks: [...others, { ...own, ipv6 }], removed });
       return network;
     });

@@ -10,7 +10,7 @@
 import { type Cidr, formatCidr, isSameCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { SharedValuesView } from "../../gossip/shared-values.ts";
-import { overlaps, rangeOf } from "../../ipam-crdt/range.ts";
+import { overlaps, rangeOfCidr } from "../../ipam-crdt/range.ts";
 import { type Declaration, declarations, type HostDeclarations, noDeclarations } from "./declaration.ts";
 import { type Network, numberOf } from "./network.ts";
 
@@ -71,7 +71,7 @@ export class MeshNetworks {
   }
 
   overlapping(subnet: Cidr, except?: MeshNetwork): MeshNetwork | undefined {
-    return this.all.find((network) => network !== except && overlaps(rangeOf(network.subnet), rangeOf(subnet)));
+    return this.all.find((network) => network !== except && overlaps(rangeOfCidr(network.subnet), rangeOfCidr(subnet)));
   }
 
   /** Describes the network's conflicts with other declarations, with remedies. O(networks). */

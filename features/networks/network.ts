@@ -5,7 +5,7 @@
 import { type Cidr, cidrSize } from "../../base/address.ts";
 import { hashOf } from "../../base/bytes.ts";
 import { subnetPrefixLength } from "../../ipam-crdt/future-subnets.ts";
-import { overlaps, type Range, rangeOf } from "../../ipam-crdt/range.ts";
+import { overlaps, type Range, rangeOfCidr } from "../../ipam-crdt/range.ts";
 
 export interface Network {
   readonly name: string;
@@ -54,7 +54,8 @@ export function chooseSubnet(
   const prefixLength = subnetPrefixLength(range);
   if (prefixLength > prefixLengthMax) return undefined;
   const count = 2 ** (prefixLength - range.prefixLength);
-  const isApart = (subnet: Cidr, others: readonly Range[]) => !others.some(overlaps.bind(undefined, rangeOf(subnet)));
+  const isApart = (subnet: Cidr, others: readonly Range[]) =>
+    !others.some(overlaps.bind(undefined, rangeOfCidr(subnet)));
   const free = Array.from({ length: count }, (_, step) => ({
     address: range.address + ((numberOf(name) + step) % count) * cidrSize(prefixLength),
     prefixLength,

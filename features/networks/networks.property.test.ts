@@ -3,8 +3,8 @@ import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { type Cidr, formatCidr, parseCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { isShareable } from "../../gossip/shared-values.ts";
-import { covers, overlaps, rangeOf } from "../../ipam-crdt/range.ts";
+import { isShareableValue } from "../../gossip/shared-values.ts";
+import { covers, overlaps, rangeOfCidr } from "../../ipam-crdt/range.ts";
 import {
   type Declaration,
   declarationsMax,
@@ -78,7 +78,7 @@ describe("the reader", () => {
     }));
     const read = readDeclarations(kind.write({ networks, removed: Array(removalsMax + 1).fill("00000001") }));
     expect([read.networks.length, read.removed.length]).toEqual([declarationsMax, removalsMax]);
-    expect(isShareable("networks", kind.write(read))).toBe(true);
+    expect(isShareableValue("networks", kind.write(read))).toBe(true);
   });
 });
 
@@ -92,15 +92,15 @@ describe("names", () => {
     fc.assert(
       fc.property(ranges, fc.array(fc.string(), { maxLength: 20 }), ([text, prefixLength], names) => {
         const range = cidr(String(text));
-        const taken: ReturnType<typeof rangeOf>[] = [];
+        const taken: ReturnType<typeof rangeOfCidr>[] = [];
         for (const name of names) {
           const subnet = chooseSubnet(name, range, taken, []);
           expect(subnet === undefined).toBe(prefixLength === 28 && taken.length === 16);
           if (subnet === undefined) return;
           expect(subnet.prefixLength).toBe(prefixLength);
-          expect(covers(rangeOf(range), rangeOf(subnet))).toBe(true);
-          expect(taken.filter((one) => overlaps(one, rangeOf(subnet)))).toEqual([]);
-          taken.push(rangeOf(subnet));
+          expect(covers(rangeOfCidr(range), rangeOfCidr(subnet))).toBe(true);
+          expect(taken.filter((one) => overlaps(one, rangeOfCidr(subnet)))).toEqual([]);
+          taken.push(rangeOfCidr(subnet));
         }
       }),
     );
@@ -110,7 +110,7 @@ describe("names", () => {
     const range = cidr("10.32.0.0/12");
     const first = chooseSubnet("db", range, [], []) as Cidr;
     expect(chooseSubnet("db", range, [], [{ start: first.address + 9, end: first.address + 10 }])).not.toEqual(first);
-    expect(chooseSubnet("db", range, [], [rangeOf(range)])).toEqual(first);
+    expect(chooseSubnet("db", range, [], [rangeOfCidr(range)])).toEqual(first);
   });
 });
 

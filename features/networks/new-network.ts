@@ -3,11 +3,11 @@ import { apiError } from "../../api/error.ts";
 import { type Cidr, cidrContains, formatCidr, formatIpv4 } from "../../base/address.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
-import { covers, joined, type Range, rangeOf } from "../../ipam-crdt/range.ts";
+import { covers, mergeRanges, type Range, rangeOfCidr } from "../../ipam-crdt/range.ts";
 import type { MeshNetworks } from "./mesh-networks.ts";
 import { chooseSubnet, type Network, numberOf, prefixLengthMax } from "./network.ts";
 
-export function refused(name: string, reason: string): Error {
+export function networkRefused(name: string, reason: string): Error {
   return apiError("NETWORK_REFUSED", `cannot create network ${name}: ${reason}`, { network: name });
 }
 
@@ -18,23 +18,27 @@ export function refused(name: string, reason: string): Error {
  */
 export function newNetwork(name: string, asked: Cidr | undefined, mesh: MeshNetworks, ipam: IpamStatus): Network {
   if (ipam.mode === "routed")
-    throw refused(
+    throw networkRefused(
       name,
       "a routed mesh (--mode routed) has only one network. Separate containers with network policies instead",
     );
   const number = numberOf(name);
   const [twin] = mesh.withNumber(number);
-  if (twin !== undefined) throw refused(name, `it would have the same number as ${twin.name}. Choose another name`);
+  if (twin !== undefined)
+    throw networkRefused(name, `it would have the same number as ${twin.name}. Choose another name`);
   const range = ipam.range as Cidr;
   if (asked !== undefined) checkSubnet(name, asked, mesh, ipam);
-  const taken = mesh.all.map((network) => rangeOf(network.subnet));
+  const taken = mesh.all.map((network) => rangeOfCidr(network.subnet));
   const unwanted = unwantedRanges(range, ipam);
   // A confined host can make every subnet look unwanted. The choice must then still avoid the other hosts' containers.
-  const occupied = joined(ipam.usedAddresses("unconfined").map((start) => ({ start, end: start + 1 })));
+  const occupied = mergeRanges(ipam.usedAddresses("unconfined").map((start) => ({ start, end: start + 1 })));
   const subnet =
     asked ?? chooseSubnet(name, range, [...taken, ...occupied], unwanted) ?? chooseSubnet(name, range, taken, unwanted);
   if (subnet !== undefined) return { name, number, subnet };
-  throw refused(name, `${formatCidr(range)} has no room for a subnet. Remove a network, or use a smaller --subnet`);
+  throw networkRefused(
+    name,
+    `${formatCidr(range)} has no room for a subnet. Remove a network, or use a smaller --subnet`,
+  );
 }
 
 /**
@@ -64,7 +68,7 @@ export function assertUsable(
 }
 
 function isPartOf(range: Cidr, subnet: Cidr): boolean {
-  return covers(rangeOf(range), rangeOf(subnet)) && subnet.prefixLength > range.prefixLength;
+  return covers(rangeOfCidr(range), rangeOfCidr(subnet)) && subnet.prefixLength > range.prefixLength;
 }
 
 function checkSubnet(name: string, subnet: Cidr, mesh: MeshNetworks, ipam: IpamStatus): void {
@@ -76,11 +80,11 @@ function checkSubnet(name: string, subnet: Cidr, mesh: MeshNetworks, ipam: IpamS
   const overlapping = mesh.overlapping(subnet);
   if (overlapping !== undefined) {
     const reason = `${formatCidr(subnet)} overlaps ${formatCidr(overlapping.subnet)} of network ${overlapping.name}`;
-    throw refused(name, `${reason}. Choose another subnet`);
+    throw networkRefused(name, `${reason}. Choose another subnet`);
   }
   const used = ipam.usedAddresses().find((address) => cidrContains(subnet, address));
   if (used !== undefined)
-    throw refused(
+    throw networkRefused(
       name,
       `${formatIpv4(used)} is in use; weave ipam ${formatIpv4(used)} shows where. Choose another subnet`,
     );
@@ -93,9 +97,9 @@ function checkSubnet(name: string, subnet: Cidr, mesh: MeshNetworks, ipam: IpamS
 function unwantedRanges(range: Cidr, ipam: IpamStatus): readonly Range[] {
   const away = new Set(ipam.owners.flatMap(({ key, reachable }) => (reachable ? [] : [key])));
   const { defaultSubnet = range } = ipam;
-  return joined([
+  return mergeRanges([
     ...ipam.usedAddresses().map((address) => ({ start: address, end: address + 1 })),
     ...ipam.parts().filter(({ owner }) => owner !== undefined && away.has(owner)),
-    ...(defaultSubnet.prefixLength > range.prefixLength ? [rangeOf(defaultSubnet)] : []),
+    ...(defaultSubnet.prefixLength > range.prefixLength ? [rangeOfCidr(defaultSubnet)] : []),
   ]);
 }

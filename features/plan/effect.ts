@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { DenialReason } from "../../api/decision.ts";
 import type { PlannedConnectionView, PlanView } from "../../api/plan.ts";
-import type { Connection as Question } from "../decision/connection.ts";
+import type { DialledConnection } from "../decision/connection.ts";
 import { decide } from "../decision/decide.ts";
 import { assumingEnforcement } from "../decision/enforcement.ts";
 import { withEndpoints } from "../decision/mesh.ts";
@@ -10,22 +10,22 @@ import type { Snapshot } from "../decision/snapshot.ts";
 import { meshPolicies } from "../policy/decision.ts";
 import { type PodPeer, podPeersOf } from "../policy/objects/policy.ts";
 import { selects } from "../policy/objects/selector.ts";
-import type { Connection, End } from "../suggest/connections.ts";
-import { clusterOf } from "../suggest/services.ts";
-import { type Names, questionMaker } from "./questions.ts";
+import type { ObservedConnection, ObservedEnd } from "../suggest/connections.ts";
+import { recordedCluster } from "../suggest/services.ts";
+import { questionMaker, type ServerNames } from "./questions.ts";
 
-export interface Change {
+export interface PlannedChange {
   readonly before: Snapshot;
   readonly after: Snapshot;
   /** Whether nothing but the mesh's policies changes. */
   readonly isOfPolicies: boolean;
   /** Whether the change may allow a connection that `after` denies for this reason. */
-  readonly mayAllow: (connection: Connection, reason: DenialReason) => boolean;
+  readonly mayAllow: (connection: ObservedConnection, reason: DenialReason) => boolean;
 }
 
 /** The list of a plan in which a connection belongs. */
 type Kind = keyof Pick<PlanView, "denied" | "allowed" | "unknown" | "stillDenied">;
-export type Effect = { readonly kind: Kind; readonly view: PlannedConnectionView };
+export type PlanEffect = { readonly kind: Kind; readonly view: PlannedConnectionView };
 
 type Reason = Pick<PlannedConnectionView, "reason" | "sentence" | "policies">;
 type Verdict =
@@ -43,7 +43,7 @@ const unpredictable: Verdict = {
  * A host publishes a hidden label value only once a policy tests it, so the records cannot show whether such a policy
  * selects the container.
  */
-function hiddenBy({ name }: End): Verdict {
+function hiddenBy({ name }: ObservedEnd): Verdict {
   const sentence = `${name} hides the value of a label that the change tests (weave.share-labels)`;
   return { verdict: "unknown", reason: "host_facts", sentence, policies: [] };
 }
@@ -52,12 +52,15 @@ function hiddenBy({ name }: End): Verdict {
  * Returns a function that lists the effects of the change on a connection. Only the visitors of a published port can
  * have several, because a change may allow some of their addresses and deny others.
  */
-export function effectsOf(change: Change, names: Names): (connection: Connection) => readonly Effect[] {
+export function effectsOf(
+  change: PlannedChange,
+  names: ServerNames,
+): (connection: ObservedConnection) => readonly PlanEffect[] {
   const questionsFor = questionMaker(change.before, change.after, names);
   const selectors = newSelectorsOf(change);
   return (connection) => {
     const { from, to, protocol, port, lastMs } = connection;
-    const isSubject = (end: End) => end.namespace !== undefined && clusterOf(end) === undefined;
+    const isSubject = (end: ObservedEnd) => end.namespace !== undefined && recordedCluster(end) === undefined;
     if (change.isOfPolicies && !isSubject(from) && !isSubject(to)) return [];
     const { endpoints, questions } = questionsFor(connection);
     const [before, after] = [change.before, change.after].map((snapshot) =>
@@ -87,7 +90,7 @@ export function effectsOf(change: Change, names: Names): (connection: Connection
 }
 
 /** Returns the selectors of the policies that the change adds or alters. */
-function newSelectorsOf({ before, after }: Change): readonly PodPeer[] {
+function newSelectorsOf({ before, after }: PlannedChange): readonly PodPeer[] {
   const present = before.get(meshPolicies).policies;
   return [...after.get(meshPolicies).policies.values()]
     .filter((policy) => !isDeepStrictEqual(policy, present.get(policy.id)))
@@ -95,13 +98,13 @@ function newSelectorsOf({ before, after }: Change): readonly PodPeer[] {
 }
 
 /** Whether a hidden label value decides if the selector matches this container. */
-function testsHiddenValue({ namespaces, pods }: PodPeer, { namespace, labels = {} }: End): boolean {
+function testsHiddenValue({ namespaces, pods }: PodPeer, { namespace, labels = {} }: ObservedEnd): boolean {
   if (typeof namespaces === "string" && namespaces !== namespace) return false;
   const { matchesHidden: _matchesHidden, ...strict } = pods;
   return selects({ ...strict, matchesHidden: true }, labels) && !selects(strict, labels);
 }
 
-function compare(old: Verdict, next: Verdict, connection: Connection): { kind: Kind; why: Reason } | undefined {
+function compare(old: Verdict, next: Verdict, connection: ObservedConnection): { kind: Kind; why: Reason } | undefined {
   if (next.verdict === "denied") {
     // Another obstacle, such as a missing route, may be temporary, so it must not hide a new denial.
     const isOld = old.verdict === "denied" && (old.reason === next.reason || old.reason.startsWith("policy_"));
@@ -121,11 +124,11 @@ function compare(old: Verdict, next: Verdict, connection: Connection): { kind: K
  * Whether a denial would break the connection. An unanswered datagram counts, because syslog and StatsD never reply. An
  * attempt that the server has refused or a rule has denied does not count.
  */
-function hasWorked({ protocol, outcome }: Connection): boolean {
+function hasWorked({ protocol, outcome }: ObservedConnection): boolean {
   return outcome === "answered" || (outcome === "unanswered" && protocol !== "tcp");
 }
 
-function verdictOn(snapshot: Snapshot, question: Question, { to, port }: Connection): Verdict {
+function verdictOn(snapshot: Snapshot, question: DialledConnection, { to, port }: ObservedConnection): Verdict {
   const decision = decide(snapshot, question);
   if (decision.verdict !== "allowed") {
     const { verdict, reason, sentence } = decision;
@@ -143,6 +146,6 @@ function verdictOn(snapshot: Snapshot, question: Question, { to, port }: Connect
   return { verdict: "denied", reason: "no_receiver", sentence, policies: [] };
 }
 
-function viewOf({ type, address, name, ended }: End): PlannedConnectionView["from"] {
+function viewOf({ type, address, name, ended }: ObservedEnd): PlannedConnectionView["from"] {
   return { type, address, name, ...(ended && { ended }) };
 }

@@ -3,7 +3,7 @@ import type { DenialReason } from "../../api/decision.ts";
 import type { Handlers, RouteName } from "../../api/routes.ts";
 import type { SharedValuesView } from "../../gossip/shared-values.ts";
 import type { Snapshot } from "../decision/snapshot.ts";
-import type { Connection } from "../suggest/connections.ts";
+import type { ObservedConnection } from "../suggest/connections.ts";
 
 /** The state before an operation. */
 export interface State {
@@ -22,7 +22,7 @@ export interface Prediction extends Partial<Pick<State, "snapshot" | "values">> 
   /** The operation may deny connections that the new snapshot allows, or that the records do not tell from others. */
   readonly isIncomplete?: boolean;
   /** Whether the operation may allow a connection that the new snapshot denies for this reason. */
-  readonly mayAllow?: (connection: Connection, reason: DenialReason) => boolean;
+  readonly mayAllow?: (connection: ObservedConnection, reason: DenialReason) => boolean;
 }
 
 export type Previews = {

@@ -4,8 +4,16 @@ import type { SharedValuesView } from "../../gossip/shared-values.ts";
 import { meshState } from "../decision/mesh.ts";
 import type { Snapshot } from "../decision/snapshot.ts";
 import { type PublishFacts, publishFacts } from "../publish/decision.ts";
-import { covers, idOf, overlap, parsePorts, publishApprovals, readPorts, type Service } from "../publish/ports.ts";
-import type { Connection } from "../suggest/connections.ts";
+import {
+  coversService,
+  type PublishedService,
+  parsePorts,
+  portsOverlap,
+  publishApprovals,
+  publishedPortId,
+  readPorts,
+} from "../publish/ports.ts";
+import type { ObservedConnection } from "../suggest/connections.ts";
 import { type Previews, withApproval } from "./preview.ts";
 import { type RouteDeps, withRouteAccess } from "./route-previews.ts";
 
@@ -18,16 +26,20 @@ export function publishPreviews(deps: RouteDeps): Previews {
     ({ host: given, network, name, ports: text }, state) => {
       const host = peerKeyOf(given);
       const service = { network, name, ports: parsePorts(text).ports };
-      const values = withApproval(state.values, publishApprovals.nameOf({ host, id: idOf(service) }), exists);
+      const values = withApproval(
+        state.values,
+        publishApprovals.nameOf({ host, id: publishedPortId(service) }),
+        exists,
+      );
       const snapshot = withRouteAccess(state.snapshot, values, deps);
       // The publishing host chooses the container only when it has the approval.
       const { first, last } = service.ports;
-      const isVisit = ({ from, port }: Connection) =>
+      const isVisit = ({ from, port }: ObservedConnection) =>
         from.address === null && first <= (port ?? 0) && (port ?? 0) <= last;
       if (exists)
         return { snapshot, values, mayAllow: (connection, reason) => isVisit(connection) && reason === "no_gateway" };
       const isClosed = (port: Ports[number]) =>
-        covers(service, port) &&
+        coversService(service, port) &&
         !port.masquerade &&
         snapshot.get(meshState).endpointAt(port.target ?? "")?.host !== host &&
         !isApproved(values, host, port);
@@ -58,13 +70,13 @@ export function publishPreviews(deps: RouteDeps): Previews {
       const added = { ...container, name, network, ...mapping, masquerade, boundTo };
       return {
         snapshot: withPorts(snapshot, self, (ports) => [
-          ...ports.filter(({ hostPorts }) => !overlap(hostPorts, mapping.hostPorts)),
+          ...ports.filter(({ hostPorts }) => !portsOverlap(hostPorts, mapping.hostPorts)),
           added,
         ]),
       };
     },
     "DELETE /v1/published": ({ ports: text }, { snapshot }) => {
-      const isMeant = ({ hostPorts }: Ports[number]) => overlap(hostPorts, parsePorts(text).hostPorts);
+      const isMeant = ({ hostPorts }: Ports[number]) => portsOverlap(hostPorts, parsePorts(text).hostPorts);
       return {
         snapshot: withPorts(snapshot, self, (ports) => ports.filter((port) => !isMeant(port))),
         // The records show the visitors of a masqueraded port as this host.
@@ -82,11 +94,11 @@ function withPorts(snapshot: Snapshot, host: PeerKey, change: (ports: Ports) => 
     : snapshot.withFacts(host, publishFacts, { ...facts, ports: change(facts.ports) });
 }
 
-function isApproved(values: SharedValuesView, host: PeerKey, service: Service): boolean {
+function isApproved(values: SharedValuesView, host: PeerKey, service: PublishedService): boolean {
   return [...values.all()].some(([valueName, value]) => {
     const key = value && publishApprovals.keyOf(valueName);
     const [network = "", name = "", ...rest] = key?.id.split("/") ?? [];
     const ports = readPorts(rest.join("/"))?.ports;
-    return key?.host === host && ports !== undefined && covers({ network, name, ports }, service);
+    return key?.host === host && ports !== undefined && coversService({ network, name, ports }, service);
   });
 }

@@ -16,8 +16,8 @@ import {
 } from "../../base/ip.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { isPublicAddress } from "../../base/public-address.ts";
-import type { Connection as Question, Sender } from "../decision/connection.ts";
-import { type Endpoint, hostOf, type Mesh, meshState } from "../decision/mesh.ts";
+import type { DialledConnection, PacketSender } from "../decision/connection.ts";
+import { hostOf, type MeshInterface, type MeshModel, meshState } from "../decision/mesh.ts";
 import { isStop } from "../decision/model.ts";
 import { hostSource } from "../decision/routing.ts";
 import type { Snapshot } from "../decision/snapshot.ts";
@@ -25,29 +25,33 @@ import { meshPolicies } from "../policy/decision.ts";
 import { parseBlock } from "../policy/objects/ip.ts";
 import { publishFacts } from "../publish/decision.ts";
 import { announcedRoutes } from "../subnet-routes/route-denials.ts";
-import type { Connection, End } from "../suggest/connections.ts";
-import { clusterOf } from "../suggest/services.ts";
+import type { ObservedConnection, ObservedEnd } from "../suggest/connections.ts";
+import { recordedCluster } from "../suggest/services.ts";
 import { isInBlock, visitorsBlock } from "../suggest/visitors.ts";
 
-export interface Questions {
+export interface PlanQueries {
   /** The recorded containers, for `withEndpoints`. */
-  readonly endpoints: readonly Endpoint[];
+  readonly endpoints: readonly MeshInterface[];
   /** One question, or for the visitors of a published port one for each address that is tried. */
-  readonly questions: readonly Question[];
+  readonly questions: readonly DialledConnection[];
 }
 
 /** Returns the names that a recorded server has in the mesh's DNS, without the domain. */
-export interface Names {
+export interface ServerNames {
   readonly domain: string;
-  of(server: End): readonly string[];
+  of(server: ObservedEnd): readonly string[];
 }
 
 /** Returns the function that makes the questions. They are the same for the snapshots before and after a change. */
-export function questionMaker(before: Snapshot, after: Snapshot, names: Names): (connection: Connection) => Questions {
+export function questionMaker(
+  before: Snapshot,
+  after: Snapshot,
+  names: ServerNames,
+): (connection: ObservedConnection) => PlanQueries {
   const mesh = before.get(meshState);
   const keys = new Map([...mesh.hosts.values()].map(({ id, key }) => [id, key]));
   // A host that has left the mesh has no key any more. Its id serves as one, so that policies still judge its containers.
-  const keyOf = ({ host }: End) => (host === null ? mesh.self : (keys.get(host) ?? (host as PeerKey)));
+  const keyOf = ({ host }: ObservedEnd) => (host === null ? mesh.self : (keys.get(host) ?? (host as PeerKey)));
   const visitors = new Map<string, readonly string[]>();
   return ({ from, to, protocol, port }) => {
     const address = to.address ?? "";
@@ -72,11 +76,13 @@ export function questionMaker(before: Snapshot, after: Snapshot, names: Names): 
       const publishers = to.isInRange ? publishedAt(before, asked, [to.name ?? "", ...names.of(to)]) : [];
       const ways = publishers.length > 0 ? publishers : [{ host: keyOf(to), wasTranslated: true }];
       const questions = ways.flatMap(({ host, ...way }) =>
-        clients.map((visitor): Question => ({ ...asked, ...way, from: { kind: "outside", host, address: visitor } })),
+        clients.map(
+          (visitor): DialledConnection => ({ ...asked, ...way, from: { kind: "outside", host, address: visitor } }),
+        ),
       );
       return { endpoints, questions };
     }
-    let sender: Sender = { kind: "host", host: keyOf(from) };
+    let sender: PacketSender = { kind: "host", host: keyOf(from) };
     if (client !== undefined) sender = { kind: "container", endpoint: client };
     else if (from.type !== "host")
       sender = { kind: "outside", host: gatewayOf(before, from.address) ?? keyOf(to), address: from.address };
@@ -86,13 +92,13 @@ export function questionMaker(before: Snapshot, after: Snapshot, names: Names): 
   };
 }
 
-function serviceOf(protocol: string, port: number | null): Pick<Question, "protocol" | "port"> {
+function serviceOf(protocol: string, port: number | null): Pick<DialledConnection, "protocol" | "port"> {
   if (port !== null && (protocol === "tcp" || protocol === "udp" || protocol === "sctp")) return { protocol, port };
   return { protocol: protocol.startsWith("icmp") ? "icmp" : "other", port: undefined };
 }
 
 /** Describes a recorded container, or another holder of an address in the mesh's range, such as a device on a LAN. */
-function endpointOf(mesh: Mesh, end: End, host: PeerKey): Endpoint | undefined {
+function endpointOf(mesh: MeshModel, end: ObservedEnd, host: PeerKey): MeshInterface | undefined {
   const { type, address, name, namespace, labels = {}, namespaceLabels, ports, resolvers, isInRange, isFloating } = end;
   if (address === null || type === "host" || (type !== "container" && !isInRange)) return undefined;
   const ipv4 = formatIpv4(low32Bits(address as Ip));
@@ -108,7 +114,7 @@ function endpointOf(mesh: Mesh, end: End, host: PeerKey): Endpoint | undefined {
     floating: isFloating ? [address] : [],
     identity: namespace === undefined ? undefined : { namespace, labels, namespaceLabels, ports },
     cluster: end.cluster,
-    isPod: clusterOf(end) !== undefined,
+    isPod: recordedCluster(end) !== undefined,
     resolvers,
     isRecorded: true,
     recordedNetworks: type === "container" ? [narrowest?.number ?? 0, ...(end.networks ?? [])] : undefined,
@@ -120,7 +126,11 @@ function endpointOf(mesh: Mesh, end: End, host: PeerKey): Endpoint | undefined {
  * Returns the hosts, addresses and ports at which `weave publish` forwards to a server. The record has only the
  * server's own address and port.
  */
-function publishedAt(snapshot: Snapshot, { to, protocol, port = 0 }: Omit<Question, "from">, names: readonly string[]) {
+function publishedAt(
+  snapshot: Snapshot,
+  { to, protocol, port = 0 }: Omit<DialledConnection, "from">,
+  names: readonly string[],
+) {
   const mesh = snapshot.get(meshState);
   return [...mesh.hosts.keys()].flatMap((host) =>
     (snapshot.facts(host, publishFacts)?.ports ?? []).flatMap(({ name, ports, hostPorts, target, targetIpv6 }) => {
@@ -148,7 +158,7 @@ function gatewayOf(snapshot: Snapshot, address: string): PeerKey | undefined {
  * Returns sample addresses for the outside clients of a published port: one from each interval that the policies' IP
  * blocks distinguish.
  */
-function visitorsToTry(snapshots: readonly Snapshot[], server: End, family: IpFamily): readonly string[] {
+function visitorsToTry(snapshots: readonly Snapshot[], server: ObservedEnd, family: IpFamily): readonly string[] {
   const block = visitorsBlock(server, family, snapshots[0]?.get(meshState).ranges ?? []);
   const ranges = snapshots
     .flatMap((snapshot) => [...snapshot.get(meshPolicies).policies.values()])

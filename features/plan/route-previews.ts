@@ -13,7 +13,7 @@ import { defaultNetworkName } from "../networks/network.ts";
 import { publishedPortsIn, publishersIn } from "../publish/ports.ts";
 import { routeApprovals, useApprovals } from "../subnet-routes/approval.ts";
 import { routeFacts } from "../subnet-routes/decision.ts";
-import { isDefault } from "../subnet-routes/destinations.ts";
+import { isDefaultRoute } from "../subnet-routes/destinations.ts";
 import { parseDestination } from "../subnet-routes/handlers.ts";
 import { routeAccessOf } from "../subnet-routes/route-access.ts";
 import { announcedRoutes } from "../subnet-routes/route-denials.ts";
@@ -34,7 +34,7 @@ export function routePreviews(deps: RouteDeps): Previews {
       if (request.use || (exists && routeOf(state.snapshot, host, network)?.isApproved)) return { snapshot, values };
       if (exists) return { snapshot, values, mayAllow: leadsThrough(network) };
       // An approval inside the mesh's range is for containers that forward, which decisions do not describe.
-      const isIncomplete = !isDefault(network) && cidrContains(deps.settings().range, network.address);
+      const isIncomplete = !isDefaultRoute(network) && cidrContains(deps.settings().range, network.address);
       return { snapshot: withoutGateway(snapshot, host, network), values, isIncomplete };
     };
   return {
@@ -92,7 +92,10 @@ function withoutGateway(snapshot: Snapshot, host: PeerKey, network: Cidr): Snaps
     const covers = (wide: Cidr) =>
       wide.prefixLength <= lengthOf(destination) && cidrContains(wide, parseIpv4(ipOf(destination)) ?? 0);
     const [best] = routes
-      .filter((route) => route.isApproved && covers(route.network) && (isDefault(network) || !isDefault(route.network)))
+      .filter(
+        (route) =>
+          route.isApproved && covers(route.network) && (isDefaultRoute(network) || !isDefaultRoute(route.network)),
+      )
       .toSorted((a, b) => b.network.prefixLength - a.network.prefixLength);
     if (!covers(network)) return former;
     return best?.address === undefined ? "unreachable" : formatIpv4(best.address);

@@ -18,8 +18,8 @@ import type { PodmanProgram } from "../../host/runtimes/podman.ts";
 import {
   type InspectedContainer,
   isHealthy,
-  labelsIn,
   parseInspected,
+  runtimeLabelsIn,
   type Sent,
   type SentInspection,
 } from "../../host/runtimes/runtime-container.ts";
@@ -304,7 +304,7 @@ export class PodmanAdapter implements RuntimeAdapter {
     const args = ["image", "inspect", "--format=json", image];
     const { status, stdout } = await this.#podman.run(args, { acceptStatus: [0, failed] });
     const [inspected] = status === 0 ? (JSON.parse(stdout) as Sent<ImageInspectInfo[]>) : [];
-    return inspected && labelsIn(inspected.Config?.Labels);
+    return inspected && runtimeLabelsIn(inspected.Config?.Labels);
   }
 
   /**
@@ -334,7 +334,7 @@ export class PodmanAdapter implements RuntimeAdapter {
     const event = (await readEvent("--since=1h")) ?? (await readEvent());
     if (!isFields(event)) return undefined;
     const { Attributes: attributes, Image: image } = read(PodmanEvent, event);
-    return { labels: labelsIn(attributes as Reported["labels"]), image };
+    return { labels: runtimeLabelsIn(attributes as Reported["labels"]), image };
   }
 
   /**

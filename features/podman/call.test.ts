@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { formatCidr, formatIpv4, subnetOf } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
-import { inputOf, networkOf, setupOf, storedNetwork } from "./call.ts";
+import { inputOf, parsePodmanNetwork, setupOf, storedNetwork } from "./call.ts";
 
 const id = "ab".repeat(32);
 const network = {
@@ -26,9 +26,9 @@ test("a stored network means what the user asked for, and podman assigns none of
     fc.property(fc.option(subnets.map(subnetOf)), fc.boolean(), fc.boolean(), (subnet, isInternal, hasDns) => {
       const given = subnet && [{ subnet: formatCidr(subnet) }];
       const asked = { ...network, internal: isInternal, dns_enabled: hasDns, subnets: given };
-      const stored = storedNetwork(asked, { ...networkOf(asked), name: "db" });
+      const stored = storedNetwork(asked, { ...parsePodmanNetwork(asked), name: "db" });
       expect(stored).toMatchObject({ name: "mesh", driver: "weave", subnets: [] });
-      expect(networkOf(stored)).toEqual({
+      expect(parsePodmanNetwork(stored)).toEqual({
         name: "db",
         subnet: subnet ?? undefined,
         isInternal,
@@ -41,8 +41,11 @@ test("a stored network means what the user asked for, and podman assigns none of
 
 test("--ip-range is stored if it is a CIDR block within the subnet", () => {
   const withRange = (first: string, last: string) =>
-    networkOf({ ...network, subnets: [{ subnet: "10.35.0.0/16", lease_range: { start_ip: first, end_ip: last } }] });
-  const { ipRange } = networkOf(storedNetwork(network, withRange("10.35.1.1", "10.35.1.127")));
+    parsePodmanNetwork({
+      ...network,
+      subnets: [{ subnet: "10.35.0.0/16", lease_range: { start_ip: first, end_ip: last } }],
+    });
+  const { ipRange } = parsePodmanNetwork(storedNetwork(network, withRange("10.35.1.1", "10.35.1.127")));
   expect(ipRange && formatCidr(ipRange)).toBe("10.35.1.0/25");
   expect(() => withRange("10.35.1.1", "10.35.1.100")).toThrow("--ip-range");
   expect(() => withRange("10.35.1.1", "10.35.1.1")).toThrow("--ip-range");
@@ -90,5 +93,5 @@ test.for([
   ["--ipam-driver", { ipam_options: { driver: "dhcp" } }],
   ['--opt "vlan"', { options: { vlan: "7" } }],
 ] as const)("a network is refused: %s", ([said, fields]) => {
-  expect(() => networkOf({ ...network, ...fields })).toThrow(said);
+  expect(() => parsePodmanNetwork({ ...network, ...fields })).toThrow(said);
 });

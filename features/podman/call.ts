@@ -94,7 +94,7 @@ const SetupJson = fieldsOf({
 const containerId = /^[0-9a-f]{64}$/;
 const nameLengthMax = 253;
 
-export function unsupported(message: string): WeaveError {
+export function unsupportedInPodman(message: string): WeaveError {
   return new WeaveError("PODMAN_UNSUPPORTED", message);
 }
 
@@ -109,7 +109,7 @@ export function inputOf(text: string): Fields {
  * Parses a podman network, either from `podman network create` or as podman has stored it.
  * @throws FIELD_INVALID, PODMAN_UNSUPPORTED, API_REQUEST_INVALID
  */
-export function networkOf(given: Fields): PodmanNetwork {
+export function parsePodmanNetwork(given: Fields): PodmanNetwork {
   const network = read(NetworkJson, given);
   assertLabelsTakeEffect(network.labels, "network");
   const listed = runtimeNetworkOf(given);
@@ -126,7 +126,8 @@ export function networkOf(given: Fields): PodmanNetwork {
     "--ipam-driver": ipamDriver !== "host-local",
     [`--opt ${shown(otherOption)}`]: otherOption !== undefined,
   }).find(([, isUsed]) => isUsed);
-  if (refused !== undefined) throw unsupported(`the driver weave does not support ${refused[0]}. Create it without`);
+  if (refused !== undefined)
+    throw unsupportedInPodman(`the driver weave does not support ${refused[0]}. Create it without`);
 
   const text = first?.subnet ?? options.subnet;
   const subnet = text === undefined ? undefined : parseCidr(text);
@@ -204,7 +205,7 @@ export function storedNetwork(input: Fields, { name, subnet, ipRange }: PodmanNe
  * refused the container.
  * @throws FIELD_INVALID
  */
-export function ownerOf(input: Fields): AddressOwner {
+export function parsePodmanOwner(input: Fields): AddressOwner {
   const { container_id: container = "", network_options: options } = read(OwnerJson, input);
   if (!containerId.test(container)) throw wrongValue("container_id", container, "64 hexadecimal digits");
   const name = options.interface_name ?? "";
@@ -214,13 +215,13 @@ export function ownerOf(input: Fields): AddressOwner {
 
 /** @throws FIELD_INVALID, PODMAN_UNSUPPORTED */
 export function setupOf(input: Fields): Setup {
-  const owner = ownerOf(input);
+  const owner = parsePodmanOwner(input);
   const setup = read(SetupJson, input);
-  const network = networkOf(setup.network);
+  const network = parsePodmanNetwork(setup.network);
   // netavark passes the published ports to each network of a container. An internal network ignores them, because
   // another network publishes them.
   if (!network.isInternal && setup.port_mappings.length > 0)
-    throw unsupported(
+    throw unsupportedInPodman(
       "the driver weave does not publish ports. Omit -p if only the mesh connects to this container. Otherwise run " +
         `\`podman network create -d weave --internal -o network=${network.name ?? defaultNetworkName} inner\`, and use --network podman --network inner`,
     );

@@ -2,7 +2,7 @@
 
 import type { AddressRequest } from "../../api/address-notation.ts";
 import type { NetavarkRequest } from "../../api/containers.ts";
-import { done, printed } from "../../api/plugin-reply.ts";
+import { pluginDone, printed } from "../../api/plugin-reply.ts";
 import type { HttpReply } from "../../api/routes.ts";
 import { version } from "../../api/version.ts";
 import { type Cidr, cidrContains, formatCidr, formatIpv4 } from "../../base/address.ts";
@@ -16,12 +16,12 @@ import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { isWeaveLabel } from "../../host/runtimes/container-labels.ts";
 import { assertEnforceable, assertNoOtherNetworks, egressLabel } from "../containers/allowlist.ts";
 import { interfaceTable } from "../containers/allowlist-guards.ts";
-import { type Reported, settingsIn } from "../containers/descriptions.ts";
+import { effectiveSettings, type Reported } from "../containers/descriptions.ts";
 import { checkedAddress } from "../containers/dns-name.ts";
 import type { Gateways } from "../containers/dual-address.ts";
 import type { LabelWarnings } from "../containers/label-warnings.ts";
 import type { Joining } from "../containers/life-cycle/requests.ts";
-import type { Overlay } from "../containers/overlay.ts";
+import type { ContainerOverlay } from "../containers/overlay.ts";
 import type { RuntimeFollower } from "../containers/runtime-follower.ts";
 import { settingsOf } from "../containers/settings.ts";
 import type { Feature } from "../feature.ts";
@@ -30,20 +30,20 @@ import { PodmanAdapter } from "./adapter.ts";
 import {
   inputOf,
   NetworkJson,
-  networkOf,
-  ownerOf,
   type PodmanNetwork,
+  parsePodmanNetwork,
+  parsePodmanOwner,
   type Setup,
   setupOf,
   storedNetwork,
-  unsupported,
+  unsupportedInPodman,
 } from "./call.ts";
 import { LabelWatch } from "./label-watch.ts";
 import type { PodmanPlatform } from "./platform.ts";
 import { StoppingReplicas } from "./stopping-replicas.ts";
 
 interface Parts {
-  readonly overlay: Overlay;
+  readonly overlay: ContainerOverlay;
   /** The mesh's DNS domain, or undefined if this host has no DNS server. */
   readonly domain: string | undefined;
   readonly adapter: PodmanAdapter;
@@ -54,7 +54,7 @@ interface Parts {
 
 /** @param domain the mesh's DNS domain, or undefined if this host has no DNS server */
 export function podmanFeature(
-  overlay: Overlay,
+  overlay: ContainerOverlay,
   domain: string | undefined,
   labelWarnings: LabelWarnings,
   platform: PodmanPlatform,
@@ -118,7 +118,7 @@ function twoServersWarnings({ overlay, adapter }: Parts): ReadonlySet<string> {
 async function answerNetavark(parts: Parts, call: NetavarkRequest, signal: AbortSignal): Promise<HttpReply> {
   try {
     const answer = await carryOut(parts, call, signal);
-    return answer === undefined ? done : printed(answer);
+    return answer === undefined ? pluginDone : printed(answer);
   } catch (error) {
     if (!(error instanceof WeaveError)) throw error;
     return printed({ error: error.message }, 422);
@@ -140,7 +140,7 @@ async function carryOut(parts: Parts, call: NetavarkRequest, signal: AbortSignal
       return setUp(parts, setup, await parts.platform.namespaceOf(call), signal);
     }
     case "teardown":
-      await parts.overlay.containers.leave(ownerOf(inputOf(call.input)));
+      await parts.overlay.containers.leave(parsePodmanOwner(inputOf(call.input)));
       return undefined;
   }
 }
@@ -148,7 +148,7 @@ async function carryOut(parts: Parts, call: NetavarkRequest, signal: AbortSignal
 /** Handles `podman network create`. podman stores the returned network, and passes it back in each later call. */
 async function create(parts: Parts, input: Fields, signal: AbortSignal): Promise<Fields> {
   const { overlay } = parts;
-  const asked = networkOf(input);
+  const asked = parsePodmanNetwork(input);
   const network = { ...asked, name: asked.name ?? read(NetworkJson, input).name };
   const { subnet } = network;
   const range = overlay.range();
@@ -168,7 +168,7 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
   const { owner, network, mac } = setup;
   const [isKnown, created] = await Promise.all([parts.adapter.mayExist(owner.container), createdOf(parts, setup)]);
   if (!isKnown)
-    throw unsupported(
+    throw unsupportedInPodman(
       "the router cannot read this container's labels, because `podman ps --all` does not list it for root. " +
         "Run the router on podman's host, and choose podman's storage in /etc/containers/storage.conf, not with --root",
     );
@@ -229,7 +229,7 @@ async function checkLabels({ overlay, domain }: Parts, setup: Setup, created: Re
     created && Object.keys(labels).some(isWeaveLabel)
       ? await stored.describe(created).catch(unlessImageIsUnknown)
       : stored.get(setup.owner.container)?.description;
-  const settings = description ? settingsIn(description) : settingsOf(labels);
+  const settings = description ? effectiveSettings(description) : settingsOf(labels);
   names.ofSettings(settings);
   const [name = ""] = setup.names;
   const own = settings.allowlist && ({ scope: "container", name, entries: settings.allowlist } as const);
@@ -246,7 +246,7 @@ async function checkLabels({ overlay, domain }: Parts, setup: Setup, created: Re
  * @throws NETWORK_REFUSED, HOST_NFTABLES_REFUSED
  */
 async function guardInterfaces(
-  { containers: { kernel, stored, allowlists }, endpoints }: Overlay,
+  { containers: { kernel, stored, allowlists }, endpoints }: ContainerOverlay,
   { owner, names: [name = ""] }: Setup,
   created: Reported | undefined,
   netns: string,
@@ -293,7 +293,7 @@ function unlessImageIsUnknown(error: unknown): undefined {
  * again (`Joining.leaseKey`). Returns undefined if the container has no lease, or if its labels are unknown.
  */
 async function leaseKeyOfStarting(
-  { containers: { stored }, networks }: Overlay,
+  { containers: { stored }, networks }: ContainerOverlay,
   setup: Setup,
   created: Reported | undefined,
 ): Promise<string | undefined> {
@@ -305,9 +305,13 @@ async function leaseKeyOfStarting(
  * Assigns this host addresses in the subnet, which containers use as their default gateway, and returns them without
  * prefix length. The host masquerades traffic that leaves the mesh.
  */
-async function gatewaysOf(overlay: Overlay, { name, ipRange }: PodmanNetwork, subnet: Cidr): Promise<Gateways> {
+async function gatewaysOf(
+  overlay: ContainerOverlay,
+  { name, ipRange }: PodmanNetwork,
+  subnet: Cidr,
+): Promise<Gateways> {
   if (overlay.isRouted())
-    throw unsupported(
+    throw unsupportedInPodman(
       "a routed mesh has no default route. Create the network with --internal, and add --network podman for the internet",
     );
   return overlay.gateway({ kind: "subnet", subnet, ipRange }, true, name);
@@ -327,8 +331,10 @@ function addressRequestsFor(subnet: Cidr, { network, ipv4: wanted }: Setup): rea
  */
 function assertHasIpv6({ ipv6 }: Attachment, { network, ipv6: wanted }: Setup): void {
   if (network.hasIpv6 && ipv6.length === 0)
-    throw unsupported("IPv6 needs a bridged mesh and an MTU of at least 1280. Create the network without --ipv6");
+    throw unsupportedInPodman(
+      "IPv6 needs a bridged mesh and an MTU of at least 1280. Create the network without --ipv6",
+    );
   const foreign = wanted.find((address) => !ipv6.map(checkedAddress).includes(address));
   if (foreign !== undefined)
-    throw unsupported(`cannot assign ${foreign}: the IPv6 address follows from the IPv4 address. Omit --ip6`);
+    throw unsupportedInPodman(`cannot assign ${foreign}: the IPv6 address follows from the IPv4 address. Omit --ip6`);
 }

@@ -1,11 +1,11 @@
 /** What podman's plugin needs from the machine. */
 import { type PodmanProgram, podmanProgram } from "../../host/runtimes/podman.ts";
-import { namespaceOf } from "../containers/plugin-namespace.ts";
+import { resolveNetnsPath } from "../containers/plugin-namespace.ts";
 import { restoreNameServer } from "./name-server.ts";
 
 export interface PodmanPlatform {
   readonly program: PodmanProgram;
-  readonly namespaceOf: typeof namespaceOf;
+  readonly namespaceOf: typeof resolveNetnsPath;
   readonly restoreNameServer: typeof restoreNameServer;
   /** The wall clock, in milliseconds since the Unix epoch. */
   readonly unixMs: () => number;
@@ -13,7 +13,7 @@ export interface PodmanPlatform {
 
 export const realPodmanPlatform: PodmanPlatform = {
   program: podmanProgram,
-  namespaceOf,
+  namespaceOf: resolveNetnsPath,
   restoreNameServer,
   unixMs: () => Date.now(),
 };

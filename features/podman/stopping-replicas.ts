@@ -6,7 +6,7 @@
 import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Clock, Millis } from "../../base/time.ts";
 import type { PodmanProgram } from "../../host/runtimes/podman.ts";
-import { type EndpointRow, idOf, isReplica } from "../containers/endpoint-row.ts";
+import { type EndpointRow, isReplica, visibleContainerId } from "../containers/endpoint-row.ts";
 import type { EndpointsView } from "../feature.ts";
 
 interface Deps {
@@ -72,7 +72,8 @@ export class StoppingReplicas {
     // A pod's interface belongs to its infra container, which stops last.
     const pods = new Set(stopping.flatMap(([, , pod]) => pod || []));
     const ids = new Set([...stopping, ...containers.filter(([, , pod = ""]) => pods.has(pod))].map(([, id]) => id));
-    for (const row of this.#replicas()) if (!row.isStopping && ids.has(idOf(row))) this.#deps.stopping(idOf(row));
+    for (const row of this.#replicas())
+      if (!row.isStopping && ids.has(visibleContainerId(row))) this.#deps.stopping(visibleContainerId(row));
     return version === undefined ? blindEveryMs : checkEveryMs;
   }
 }

@@ -3,16 +3,16 @@
  * includes the policy rules that would open the ports.
  */
 import { familyOf, ipFromValue, isLoopback } from "../../base/ip.ts";
-import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import { type EndpointRow, visibleContainerId } from "../containers/endpoint-row.ts";
 import { type RuntimePort, runtimePortsOf } from "../containers/runtime-ports.ts";
-import { intervalsOf } from "./compiler/blocks.ts";
+import { splitIntoIntervals } from "./compiler/blocks.ts";
 import { policiesOn } from "./compiler/subjects.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import { type NumberedIp, readIp } from "./objects/ip.ts";
 import type { Policy } from "./objects/policy.ts";
 import { portRangesOf } from "./port-ranges.ts";
-import { isInRange, openingsOf, podAt, relationOf } from "./verdict.ts";
-import type { HostNetwork } from "./viewpoint.ts";
+import { isInPolicyRange, openingsOf, podAt, relationOf } from "./verdict.ts";
+import type { HostNetworkConfig } from "./viewpoint.ts";
 
 interface Publication extends Omit<RuntimePort, "target" | "hasNat"> {
   /** The container's address on Docker's egress interface. `gateway` is the host's address on the same bridge. */
@@ -24,10 +24,10 @@ const ipsOf = (texts: readonly string[]) => texts.flatMap((text) => readIp(text)
 
 function publicationsOf(
   rows: readonly EndpointRow[],
-  { egressGateways, hasProxy }: HostNetwork,
+  { egressGateways, hasProxy }: HostNetworkConfig,
 ): readonly Publication[] {
   // Each interface of a container lists all of the container's published ports.
-  const containers = new Map(rows.map((row) => [idOf(row), row]));
+  const containers = new Map(rows.map((row) => [visibleContainerId(row), row]));
   return [...containers.values()]
     .flatMap(({ published = [], egressInterface }) =>
       runtimePortsOf(published, egressInterface?.addresses ?? [], hasProxy),
@@ -42,7 +42,7 @@ function publicationsOf(
 export function closedPortWarnings(
   cluster: Cluster,
   rows: readonly EndpointRow[],
-  network: HostNetwork,
+  network: HostNetworkConfig,
 ): readonly string[] {
   return [...Map.groupBy(publicationsOf(rows, network), ({ target }) => target.text)].flatMap(([address, all]) => {
     const pod = podAt(cluster, address);
@@ -85,11 +85,11 @@ function openAmong(cluster: Cluster, same: readonly Publication[], policies: rea
   const blocks = policies
     .flatMap(({ ingress = [] }) => ingress)
     .flatMap((rule) => (rule.peers ?? []).flatMap((peer) => (peer.kind === "block" ? [[peer, [rule]] as const] : [])));
-  const inBlocks = intervalsOf(new Map(blocks), target.family).flatMap(({ family, first, last }) =>
+  const inBlocks = splitIntoIntervals(new Map(blocks), target.family).flatMap(({ family, first, last }) =>
     ipsOf([first, last].map((value) => ipFromValue(family, value))),
   );
   const only = onlyClientOf(first);
-  const clients = only ? [only] : [gateway, ...inBlocks.filter((ip) => !isInRange(cluster, ip))];
+  const clients = only ? [only] : [gateway, ...inBlocks.filter((ip) => !isInPolicyRange(cluster, ip))];
   const openings = clients.flatMap((from) => openingsOf(relationOf(cluster, { from, to: target }, [])));
   return same.filter(({ protocol, port }) =>
     openings.some((opening) => opening.protocol === protocol && opening.first <= port && port <= opening.last),

@@ -18,11 +18,11 @@ import type { Compiled } from "./compiler/compile.ts";
 import type { PolicyDeps } from "./deps.ts";
 import { type Guarded, groupGuard } from "./group-guard.ts";
 import { KubernetesObjects } from "./kubernetes-objects.ts";
-import { MemberAddresses } from "./member-addresses.ts";
+import { PolicyMemberAddresses } from "./member-addresses.ts";
 import { Objects, type PodTag } from "./objects/objects.ts";
 import type { ObjectsRead } from "./objects/read-objects.ts";
 import { OtherDomains } from "./other-domains.ts";
-import { addressesByTag, isAmong, judgedAddresses } from "./pod-interface.ts";
+import { addressesByTag, isAmong, policyAddresses } from "./pod-interface.ts";
 import { PodLabels } from "./pod-labels.ts";
 import { type PolicyDomain, policyDomainOf } from "./policy-domain.ts";
 
@@ -59,7 +59,7 @@ export class ClusterDomain implements PolicyDomain {
     this.#isDedicated = isDedicated;
     this.#podLabels = new PodLabels(deps.record);
     const isOwnNode = (host: PeerKey) => deps.hasNodeRole(host) && deps.clusterOf(host) === deps.clusterOf(deps.self);
-    const hosts = new MemberAddresses(deps, isOwnNode);
+    const hosts = new PolicyMemberAddresses(deps, isOwnNode);
     this.objects = new Objects(this.source, () => hosts.all());
     this.#fromAgent = new KubernetesObjects(this.objects, deps.store, (told) => deps.event(told));
     this.#others = new OtherDomains(this.objects, deps.directory, mesh);
@@ -141,8 +141,8 @@ export class ClusterDomain implements PolicyDomain {
    */
   place(): void {
     const { objects } = this;
-    const tagged = this.#rows().map((row) => ({ row, tag: row.pod ?? objects.podWith(judgedAddresses(row)) }));
-    objects.place(addressesByTag(tagged.map(({ row, tag }) => [tag, judgedAddresses(row)])));
+    const tagged = this.#rows().map((row) => ({ row, tag: row.pod ?? objects.podWith(policyAddresses(row)) }));
+    objects.place(addressesByTag(tagged.map(({ row, tag }) => [tag, policyAddresses(row)])));
     // Publish labels only if the mesh has another policy domain that could use them. They enlarge this host's gossiped
     // record, which every host must store.
     const isWanted = objects.cluster !== undefined && this.#others.hasMet;
@@ -198,7 +198,7 @@ export class ClusterDomain implements PolicyDomain {
    */
   #ineffectiveLabelWarnings(): ReadonlySet<string> {
     const warnings = this.#rows().flatMap((row) => {
-      const tag = row.pod ?? this.objects.podWith(judgedAddresses(row));
+      const tag = row.pod ?? this.objects.podWith(policyAddresses(row));
       const pod = tag === undefined ? undefined : this.objects.objectOf(tag);
       const error = pod && ineffectivePodLabelError(pod);
       return pod && error ? `pod ${pod.namespace}/${pod.name}: ${error.message}` : [];

@@ -9,27 +9,34 @@ import type { Ip } from "../../base/ip.ts";
 import { isPublicAddress } from "../../base/public-address.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import type { DirectoryEntry } from "../containers/directory.ts";
-import type { Hop, Packet } from "../decision/connection.ts";
+import type { FirstPacket, Hop } from "../decision/connection.ts";
 import { assumingEnforcement, whileFailing } from "../decision/enforcement.ts";
 import { factFields } from "../decision/interface-facts.ts";
-import { type Endpoint, hostOf, isInRange, type Mesh, meshState } from "../decision/mesh.ts";
-import { type Contribution, denied, type Finding, type Model, missingFacts, type Stop } from "../decision/model.ts";
+import { hostOf, isInMeshRange, type MeshInterface, type MeshModel, meshState } from "../decision/mesh.ts";
+import {
+  type Contribution,
+  denied,
+  type Model,
+  missingFacts,
+  type PolicyFinding,
+  type Stop,
+} from "../decision/model.ts";
 import { HostFacts, SharedState, type Snapshot } from "../decision/snapshot.ts";
 import { resolverPort } from "./compiler/frame.ts";
 import { policiesOn } from "./compiler/subjects.ts";
 import { byDefault } from "./compiler/tiers.ts";
 import { findingText, selectorHint } from "./finding-text.ts";
 import { snapshotOf } from "./judge.ts";
-import { isContainer, podOf } from "./mesh-objects.ts";
+import { buildPodObject, isContainer } from "./mesh-objects.ts";
 import type { Cluster, NamedAddress } from "./objects/cluster.ts";
 import { type NumberedIp, readIp } from "./objects/ip.ts";
 import type { Objects } from "./objects/objects.ts";
 import { noNamespace, type Pod } from "./objects/pod.ts";
 import { PodGroups } from "./objects/pod-groups.ts";
 import { type Direction, directions, type Policy } from "./objects/policy.ts";
-import { namespaceOf } from "./objects/read-objects.ts";
+import { buildNamespaceObject } from "./objects/read-objects.ts";
 import type { Responses } from "./resolved-addresses.ts";
-import { type Ends, type Relation, relationOf, type Service, verdictAt } from "./verdict.ts";
+import { type PolicyEnds, type ProtocolPort, type Relation, relationOf, verdictAt } from "./verdict.ts";
 
 /** The policies and namespaces of the mesh's policy domain. The pods come from the snapshot's endpoints. */
 export type MeshPolicies = Pick<Cluster, "policies" | "namespaces">;
@@ -39,7 +46,7 @@ interface OwnCluster extends Pick<Cluster, "policies" | "pods"> {
   /** Undefined in a mesh with a password. */
   readonly name: string | undefined;
   /** Returns the cluster's objects with only the pods at these ends. */
-  readonly between: (ends: Ends) => Cluster;
+  readonly between: (ends: PolicyEnds) => Cluster;
 }
 
 export const meshPolicies = new SharedState<MeshPolicies>("mesh policies");
@@ -84,7 +91,12 @@ function rulesIn(policies: readonly Policy[]) {
 }
 
 /** Applies the rules of one direction to the container `subject`, which is on the hop's host. */
-function checkEnd(snapshot: Snapshot, hop: Hop, direction: Direction, subject: Endpoint): readonly (Stop | Finding)[] {
+function checkEnd(
+  snapshot: Snapshot,
+  hop: Hop,
+  direction: Direction,
+  subject: MeshInterface,
+): readonly (Stop | PolicyFinding)[] {
   const { host, packet, original } = hop;
   const ip = (text: string) => readIp(text) as NumberedIp;
   const dialled = original.destination === packet.destination ? {} : { dialled: ip(original.destination) };
@@ -125,7 +137,7 @@ function asSeenBy(cluster: Cluster, { text }: NumberedIp): Cluster {
   return { ...cluster, pods: new Map(Array.from(cluster.pods, ([uid, pod]) => [uid, placed(pod)])) };
 }
 
-function checkInMesh(snapshot: Snapshot, hop: Hop, direction: Direction, subject: Endpoint, ends: Ends) {
+function checkInMesh(snapshot: Snapshot, hop: Hop, direction: Direction, subject: MeshInterface, ends: PolicyEnds) {
   const { host, entry } = hop;
   const isEgress = direction === "egress";
   const objects = domainBetween(snapshot, ends, direction, subject);
@@ -152,7 +164,7 @@ function checkInMesh(snapshot: Snapshot, hop: Hop, direction: Direction, subject
 }
 
 /** Builds the mesh's policy domain as the subject's host has it, with only the pods at the two ends. */
-function domainBetween(snapshot: Snapshot, ends: Ends, direction: Direction, subject: Endpoint): Cluster {
+function domainBetween(snapshot: Snapshot, ends: PolicyEnds, direction: Direction, subject: MeshInterface): Cluster {
   const mesh = snapshot.get(meshState);
   const { policies, namespaces } = snapshot.get(meshPolicies);
   const [own, other] = direction === "egress" ? [ends.from, ends.to] : [ends.to, ends.from];
@@ -164,7 +176,7 @@ function domainBetween(snapshot: Snapshot, ends: Ends, direction: Direction, sub
   const labelled = pods.flatMap(({ namespace, otherDomain }) =>
     namespace === noNamespace || otherDomain
       ? []
-      : [[namespace, namespaces.get(namespace) ?? namespaceOf(namespace).labels] as const],
+      : [[namespace, namespaces.get(namespace) ?? buildNamespaceObject(namespace).labels] as const],
   );
   return {
     judgesHost: true,
@@ -179,9 +191,9 @@ function domainBetween(snapshot: Snapshot, ends: Ends, direction: Direction, sub
 }
 
 /** Only an address of the range that is the container's own identifies it as a peer. */
-function podAt(mesh: Mesh, endpoint: Endpoint, ip: NumberedIp, isHere: boolean): Pod | undefined {
+function podAt(mesh: MeshModel, endpoint: MeshInterface, ip: NumberedIp, isHere: boolean): Pod | undefined {
   const { identity, addresses, resolvers } = endpoint;
-  const peerAddresses = addresses.includes(ip.text) && isInRange(mesh, ip.text) ? [ip] : [];
+  const peerAddresses = addresses.includes(ip.text) && isInMeshRange(mesh, ip.text) ? [ip] : [];
   const { namespace = noNamespace, labels = {}, ports = [] } = identity ?? {};
   if (identity === undefined && endpoint.cluster !== undefined) return undefined;
   const id = endpoint.name.startsWith(`${namespace}/`) ? endpoint.name : `${namespace}/${endpoint.name}`;
@@ -189,17 +201,17 @@ function podAt(mesh: Mesh, endpoint: Endpoint, ip: NumberedIp, isHere: boolean):
 }
 
 /** Returns the pod that stands for the other end, as mesh-objects.ts and other-domains.ts build it. */
-function peersAt(mesh: Mesh, ip: NumberedIp, namespaces: Cluster["namespaces"]): readonly Pod[] {
+function peersAt(mesh: MeshModel, ip: NumberedIp, namespaces: Cluster["namespaces"]): readonly Pod[] {
   const endpoint = mesh.endpointAt(ip.text);
   // No host's record lists this address, so it is a stranger.
   if (endpoint?.isRecorded && endpoint.identity === undefined) return [];
   const pod = endpoint && podAt(mesh, endpoint, ip, false);
   if (pod !== undefined && endpoint?.cluster !== undefined) {
     const given = endpoint.identity?.namespaceLabels ?? namespaces.get(pod.namespace);
-    return [{ ...pod, otherDomain: { namespaceLabels: namespaceOf(pod.namespace, given).labels } }];
+    return [{ ...pod, otherDomain: { namespaceLabels: buildNamespaceObject(pod.namespace, given).labels } }];
   }
   if (pod !== undefined) return [pod];
-  const held = isInRange(mesh, ip.text) ? mesh.hostAddressAt(ip.text) : undefined;
+  const held = isInMeshRange(mesh, ip.text) ? mesh.hostAddressAt(ip.text) : undefined;
   const host = held && hostOf(mesh, held.host);
   if (host === undefined || host.isDedicatedNode) return [];
   return [
@@ -208,7 +220,11 @@ function peersAt(mesh: Mesh, ip: NumberedIp, namespaces: Cluster["namespaces"]):
 }
 
 /** Returns the names under which rules with `domainNames` can match the destination for this client. */
-function namesOf(snapshot: Snapshot, { host, packet, connection }: Hop, client: Endpoint): readonly NamedAddress[] {
+function namesOf(
+  snapshot: Snapshot,
+  { host, packet, connection }: Hop,
+  client: MeshInterface,
+): readonly NamedAddress[] {
   const mesh = snapshot.get(meshState);
   const address = packet.destination as Ip;
   const patterns = new Set(
@@ -230,7 +246,7 @@ function namesOf(snapshot: Snapshot, { host, packet, connection }: Hop, client: 
   return [...inMesh.map((name) => ({ name, address, isInMesh: true })), ...outside.map((name) => ({ name, address }))];
 }
 
-function serviceOf({ protocol, port }: Packet): Service | undefined {
+function serviceOf({ protocol, port }: FirstPacket): ProtocolPort | undefined {
   return port === undefined ? undefined : { protocol: protocol.toUpperCase() as Protocol, port };
 }
 
@@ -238,15 +254,15 @@ function verdictsOn(
   hop: Hop,
   direction: Direction,
   relation: Relation,
-  subject: Endpoint,
-): readonly (Stop | Finding)[] {
+  subject: MeshInterface,
+): readonly (Stop | PolicyFinding)[] {
   if (relation.exempt !== undefined) return [];
   const { host, packet } = hop;
   const { isAllowed, rule, policies } = verdictAt(relation, direction, serviceOf(packet));
   if (rule === byDefault) return [];
   const isEgress = direction === "egress";
   const pod = (isEgress ? relation.from : relation.to)?.id ?? subject.name;
-  const finding: Finding = {
+  const finding: PolicyFinding = {
     verdict: "finding",
     policy: {
       direction,
@@ -277,14 +293,14 @@ function verdictsOn(
 }
 
 /** The parts of `HostPolicy` that decisions read. */
-export interface PolicyDomains {
+export interface DecisionPolicySource {
   readonly mesh: Pick<Cluster, "policies" | "namespaces" | "resolved">;
   /** Undefined unless this host knows the objects of a cluster. */
   readonly cluster: Objects | undefined;
 }
 
 export function policyContribution(
-  read: () => PolicyDomains,
+  read: () => DecisionPolicySource,
   names: Pick<Responses, "domain" | "replicasOf">,
 ): Contribution {
   const readMesh = () => {
@@ -313,8 +329,8 @@ export function policyContribution(
 }
 
 /** Returns how policies see the container of a directory entry. */
-export function policyIdentityOf(entry: DirectoryEntry): Endpoint["identity"] {
-  const pod = isContainer(entry) || entry.asPod !== undefined ? podOf([entry]) : undefined;
+export function policyIdentityOf(entry: DirectoryEntry): MeshInterface["identity"] {
+  const pod = isContainer(entry) || entry.asPod !== undefined ? buildPodObject([entry]) : undefined;
   if (pod === undefined) return undefined;
   const { namespace, labels, ports } = pod;
   return { namespace, labels, ports, namespaceLabels: entry.asPod?.namespaceLabels };

@@ -1,5 +1,5 @@
 /** The dependencies that the router passes to the policy feature. */
-import type { Need } from "../../api/feature-level.ts";
+import type { PendingRecord } from "../../api/feature-level.ts";
 import type { Cidr } from "../../base/address.ts";
 import type { Input } from "../../base/input.ts";
 import type { DirectoryView } from "../containers/directory.ts";
@@ -9,7 +9,7 @@ import type { EndpointsView, FeatureContext } from "../feature.ts";
 import type { Closure } from "../requirement.ts";
 import type { PolicyPlatform } from "./platform.ts";
 import type { Responses } from "./resolved-addresses.ts";
-import type { Services } from "./viewpoint.ts";
+import type { OfferedServices } from "./viewpoint.ts";
 
 export interface PolicyDeps extends FeatureContext {
   readonly endpoints: EndpointsView<EndpointRow>;
@@ -18,7 +18,7 @@ export interface PolicyDeps extends FeatureContext {
   readonly levels: {
     readonly closures: Input<readonly Closure[]>;
     /** @throws HOSTS_OUTDATED */
-    refuseOutdated(needs: readonly Need[]): void;
+    refuseOutdated(needs: readonly PendingRecord[]): void;
   };
   readonly platform: PolicyPlatform;
   readonly responses: Responses;
@@ -28,7 +28,7 @@ export interface PolicyDeps extends FeatureContext {
    * Returns what verdicts need to know about Kubernetes Services: the ranges that clusters offer, and the source
    * address that this node gives to other hosts' connections to Services.
    */
-  readonly services: () => Services;
+  readonly services: () => OfferedServices;
   /** Throws if this host accepts no pods at present, and so must refuse a cluster's objects too. */
   assertTakesPods(): void;
   /** Called when new rules are in force. */

@@ -13,7 +13,7 @@ import { rangesOf } from "../../ipam-crdt/range.ts";
 import { type Compiled, Compiler } from "./compiler/compile.ts";
 import type { PolicyDeps } from "./deps.ts";
 import { guardedFactsOf } from "./group-guard.ts";
-import { type Snapshot, snapshotOf } from "./judge.ts";
+import { type DomainSnapshot, snapshotOf } from "./judge.ts";
 import { policyTables } from "./listing.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import type { PolicyDomain } from "./policy-domain.ts";
@@ -45,12 +45,12 @@ export class DomainRules {
   readonly controller: Controller;
   /** The rules in force, and the objects from which they were compiled. */
   compiled: Compiled | undefined;
-  snapshot: Snapshot;
+  snapshot: DomainSnapshot;
   resolved: Cluster["resolved"];
   readonly #domain: PolicyDomain;
   readonly #deps: PolicyDeps;
   readonly #listener: Listener;
-  readonly #enforcement: ReturnType<PolicyDeps["platform"]["enforcementOf"]>;
+  readonly #enforcement: ReturnType<PolicyDeps["platform"]["createEnforcement"]>;
   /** Advances when the kernel may no longer have what was written. */
   readonly #repairs = new Revision();
   readonly #needsBridgedFrames = new Variable(false);
@@ -70,7 +70,7 @@ export class DomainRules {
     this.#domain = domain;
     this.#deps = deps;
     this.#listener = listener;
-    this.#enforcement = deps.platform.enforcementOf(policyTables[domain.source]);
+    this.#enforcement = deps.platform.createEnforcement(policyTables[domain.source]);
     this.snapshot = snapshotOf(domain.objects);
     const { revisions } = deps;
     const ranges = derived({ owners: revisions.owners }, () => rangesOf(deps.ipam()), areSameItems);

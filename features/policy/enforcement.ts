@@ -15,7 +15,7 @@ import { ownName, type PolicyTable, readTable, type TableState } from "./listing
 
 const nothing: RuleSet = new Map();
 
-export class Enforcement {
+export class PolicyEnforcement {
   readonly #table: PolicyTable;
   readonly #netns: string | undefined;
   /**

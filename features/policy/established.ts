@@ -12,13 +12,13 @@ import { abortSockets, type ContainerSocket, scanSockets } from "../../host/cont
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { areBridgedFramesFiltered } from "../../host/devices/bridged-frames.ts";
 import {
-  type Connection,
-  type End,
+  type ConnectionTuple,
   ipProtocols,
   relabelConnections,
   reverseConnections,
   scanConnections,
   type TrackedConnection,
+  type TrackedEnd,
   trackConnections,
 } from "../../host/filter/tracked-connections.ts";
 import type { Visitor } from "../../host/netlink/socket.ts";
@@ -104,7 +104,7 @@ export class EstablishedConnections {
 
   async #adopt(): Promise<void> {
     if ((await areBridgedFramesFiltered(4)) && (await areBridgedFramesFiltered(6))) return;
-    const udpEnds: End[] = [];
+    const udpEnds: TrackedEnd[] = [];
     for (const row of this.#deps.rows()) {
       try {
         const udpPorts = await trackSockets(row, this.#deps);
@@ -128,9 +128,10 @@ export class EstablishedConnections {
    * @param udpEnds the UDP sockets that existed before tracking began. The flows of later sockets have the right
    *   direction, whatever their ports
    */
-  async #correct(udpEnds: readonly End[]): Promise<void> {
+  async #correct(udpEnds: readonly TrackedEnd[]): Promise<void> {
     const earlier = new Set(udpEnds.map(textOf));
-    const isEarlier = ({ client, server }: Connection) => earlier.has(textOf(client)) || earlier.has(textOf(server));
+    const isEarlier = ({ client, server }: ConnectionTuple) =>
+      earlier.has(textOf(client)) || earlier.has(textOf(server));
     try {
       await scanConnections(new Set(udpEnds.map(({ address }) => address)), async (tracked) => {
         const reversed = tracked.filter((connection) => isReversed(connection) && isEarlier(connection));
@@ -221,7 +222,7 @@ function scanTranslated(
   { isServiceAddress }: ServiceDeps,
   visit: Visitor<ContainerSocket>,
 ): Promise<void> {
-  const keyOf = (local: End, remote: End) => `${textOf(local)} ${textOf(remote)}`;
+  const keyOf = (local: TrackedEnd, remote: TrackedEnd) => `${textOf(local)} ${textOf(remote)}`;
   const translations = new Map<string, Pick<ContainerSocket, "local" | "remote">>();
   const noteTranslations = (entries: readonly TrackedConnection[]) => {
     for (const entry of entries)
@@ -257,7 +258,7 @@ async function trackSockets(row: EndpointRow, deps: EstablishedDeps): Promise<Re
     await scanSockets(netns, protocol, "unconnected", (sockets) => {
       for (const { local, remote } of sockets) if (remote === undefined) serverPorts.add(local.port);
     });
-    const connectionOf = ({ local, remote }: ContainerSocket): Connection | [] => {
+    const connectionOf = ({ local, remote }: ContainerSocket): ConnectionTuple | [] => {
       if (remote === undefined || !own.has(local.address) || own.has(remote.address)) return [];
       const isServer = serverPorts.has(local.port) || looksLikeServer(local, remote);
       return { protocol, client: isServer ? remote : local, server: isServer ? local : remote };
@@ -279,10 +280,10 @@ function isReversed({ protocol, client, dialled, server, seen }: TrackedConnecti
   return protocol === ipProtocols.UDP && !isTranslated && looksLikeServer(client, server);
 }
 
-function looksLikeServer(end: End, remote: End): boolean {
+function looksLikeServer(end: TrackedEnd, remote: TrackedEnd): boolean {
   return end.port < firstClientPort && remote.port >= firstClientPort;
 }
 
-function textOf({ address, port }: End): string {
+function textOf({ address, port }: TrackedEnd): string {
   return `${address} ${port}`;
 }

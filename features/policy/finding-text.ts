@@ -1,6 +1,6 @@
 /** Describes in words how the policies at one end judge a connection. Pure. */
-import type { Direction, Rule } from "./objects/policy.ts";
-import { isOfClusterPolicy, type Relation, type Service, verdictAt, verdictOn } from "./verdict.ts";
+import type { Direction, PolicyRule } from "./objects/policy.ts";
+import { isOfClusterPolicy, type ProtocolPort, type Relation, verdictAt, verdictOn } from "./verdict.ts";
 
 const effects = { Accept: "allows it", Deny: "denies it", Pass: "passes it on" };
 
@@ -8,7 +8,7 @@ const effects = { Accept: "allows it", Deny: "denies it", Pass: "passes it on" }
  * Lists the steps in their order: ClusterNetworkPolicies of the Admin tier, NetworkPolicies, and the Baseline tier.
  * @example "the Admin rule guard ingress 1 (shop) passes it on; isolated by shop/db, which does not allow it"
  */
-export function findingText(relation: Relation, direction: Direction, service: Service | undefined): string {
+export function findingText(relation: Relation, direction: Direction, service: ProtocolPort | undefined): string {
   const { rule } = verdictAt(relation, direction, service);
   const applied = service ? verdictOn(relation, service).applied[direction] : [rule ?? []].flat();
   const steps = applied.filter(isOfClusterPolicy).map(stepText);
@@ -19,7 +19,7 @@ export function findingText(relation: Relation, direction: Direction, service: S
   return [...steps, `isolated by ${isolatedBy.join(", ") || "no policy"}${decision}`].join("; ");
 }
 
-function stepText({ tier, id, name, action }: Rule): string {
+function stepText({ tier, id, name, action }: PolicyRule): string {
   return `the ${tier} rule ${id}${name === undefined ? "" : ` (${name})`} ${effects[action]}`;
 }
 

@@ -14,7 +14,7 @@ import type { Attachment } from "../../host/containers/attachment.ts";
 import { sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { accept, drop, type Element, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
-import { egressAddressesOf, judgedAddresses, withFloating } from "./pod-interface.ts";
+import { egressAddressesOf, policyAddresses, withFloating } from "./pod-interface.ts";
 
 const closed: NamedSet = { name: "closed", key: "ifname" };
 const restricted: NamedSet = { name: "restricted", key: "ifname" };
@@ -63,7 +63,7 @@ const factsByRow = new WeakMap<Attachment, string>();
 /** Returns a cache key of all fields that `groupGuard` and `proxyGuard` read from a row. */
 export function guardedFactsOf(row: GuardedRow): string {
   return getOrCreate(factsByRow, row, () =>
-    JSON.stringify([row.hostInterface, row.egressInterface?.port, judgedAddresses(row), row.allowed, row.published]),
+    JSON.stringify([row.hostInterface, row.egressInterface?.port, policyAddresses(row), row.allowed, row.published]),
   );
 }
 
@@ -78,7 +78,7 @@ function elementsOf(row: Attachment, isMesh: boolean): Elements {
     const { hostInterface, egressInterface } = row;
     const portOf = (text: string) =>
       egressInterface && egressAddressesOf(row).includes(text) ? egressInterface.port : hostInterface;
-    const addresses = isMesh ? withFloating(row) : judgedAddresses(row);
+    const addresses = isMesh ? withFloating(row) : policyAddresses(row);
     const ownIn = (family: IpFamily) =>
       addresses.filter((text) => familyOf(text) === family).map((text) => ({ key: [portOf(text), text] }));
     const ports = [hostInterface, ...(egressInterface ? [egressInterface.port] : [])].map((key) => ({ key }));

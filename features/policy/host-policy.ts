@@ -31,19 +31,19 @@ import { rowsOf } from "../feature.ts";
 import { AddressHandovers } from "./address-handovers.ts";
 import { ClusterDomain } from "./cluster-domain.ts";
 import { ConnectionCheck } from "./connection-check.ts";
-import type { PolicyDomains } from "./decision.ts";
+import type { DecisionPolicySource } from "./decision.ts";
 import type { PolicyDeps } from "./deps.ts";
 import { DomainRules } from "./domain-rules.ts";
 import { HostApprovals } from "./host-approvals.ts";
 import { type Judge, judgeOf, snapshotOf } from "./judge.ts";
-import { MemberAddresses } from "./member-addresses.ts";
+import { PolicyMemberAddresses } from "./member-addresses.ts";
 import { MeshDomain } from "./mesh-domain.ts";
 import { sharedValuesOf } from "./mesh-objects.ts";
 import type { Objects, PodTag } from "./objects/objects.ts";
-import { hostLabel } from "./objects/owner-labels.ts";
+import { hostLabelKey } from "./objects/owner-labels.ts";
 import { podPeersOf } from "./objects/policy.ts";
 import { type ObjectsRead, readObjects } from "./objects/read-objects.ts";
-import { judgedAddresses } from "./pod-interface.ts";
+import { policyAddresses } from "./pod-interface.ts";
 import { endsMeant, namedEndView, nodeStatusView, policyAppliedView, policyStatusView } from "./policy-view.ts";
 import { protectionFinder } from "./protection.ts";
 import { retainEveryMs } from "./resolved-addresses.ts";
@@ -81,15 +81,15 @@ export class HostPolicy {
   readonly #mesh: MeshDomain;
   readonly #clusterRules: DomainRules;
   readonly #meshRules: DomainRules;
-  readonly #memberAddresses: MemberAddresses;
+  readonly #memberAddresses: PolicyMemberAddresses;
   readonly #approvals: HostApprovals;
-  readonly #established: ReturnType<PolicyDeps["platform"]["establishedOf"]>;
+  readonly #established: ReturnType<PolicyDeps["platform"]["trackEstablished"]>;
   readonly #connectionCheck: ConnectionCheck;
   readonly #forgetting = new BackgroundJobs("the connections of removed containers");
 
   constructor({ isExpected, rest }: PolicyOptions, deps: PolicyDeps) {
     this.#deps = deps;
-    this.#memberAddresses = new MemberAddresses(deps);
+    this.#memberAddresses = new PolicyMemberAddresses(deps);
     this.#approvals = new HostApprovals(deps);
     this.#mesh = new MeshDomain(deps, this.#memberAddresses, () => this.#cluster.hasAgent);
     this.#cluster = new ClusterDomain(deps, isExpected, this.#mesh.objects);
@@ -104,7 +104,7 @@ export class HostPolicy {
       ({ policies }) => new Set(keysTestedBy([...policies.values()].flatMap(podPeersOf))),
       isDeepStrictEqual,
     );
-    this.#established = deps.platform.establishedOf({
+    this.#established = deps.platform.trackEstablished({
       clock: deps.clock,
       event: deps.event,
       rows: () => deps.endpoints.all(),
@@ -171,7 +171,7 @@ export class HostPolicy {
 
   /** Whether the container has resolved any address that a rule with `domainNames` can match. */
   permitsByName(row: Attachment): boolean {
-    return this.#meshRules.resolved?.has(judgedAddresses(row)[0] ?? "") === true;
+    return this.#meshRules.resolved?.has(policyAddresses(row)[0] ?? "") === true;
   }
 
   /**
@@ -380,7 +380,7 @@ export class HostPolicy {
     const domains = { kubernetes: this.#cluster, mesh: this.#mesh };
     const { objects, host } = this.#viewpoints(this.#deps.endpoints.all())(ends, (domain) => domains[domain].objects);
     const viewOf = (end: "from" | "to") => namedEndView(objects, ends[end], host.egressAddresses);
-    const hostNames = [ends.from, ends.to].flatMap(({ text }) => podAt(objects, text)?.labels[hostLabel] ?? []);
+    const hostNames = [ends.from, ends.to].flatMap(({ text }) => podAt(objects, text)?.labels[hostLabelKey] ?? []);
     const policies = Object.values(domains).flatMap((domain) => [...domain.objects.policies.values()]);
     const warnings = this.#approvals.warnings(policies, [from, to, ...hostNames]);
     return {
@@ -391,7 +391,7 @@ export class HostPolicy {
   }
 
   /** Returns the current objects of both policy domains, for decisions. */
-  domains(): PolicyDomains {
+  domains(): DecisionPolicySource {
     return { mesh: this.#mesh.objects, cluster: this.#cluster.isKnown ? this.#cluster.objects : undefined };
   }
 
@@ -548,7 +548,7 @@ export class HostPolicy {
   #forgetConnections(removed: readonly EndpointRow[]): void {
     if (removed.length === 0 || !(this.#clusterRules.isFiltering || this.#meshRules.isFiltering)) return;
     const { platform, event: report } = this.#deps;
-    const done = Promise.all(removed.flatMap(judgedAddresses).map((address) => platform.forgetConnections(address)));
+    const done = Promise.all(removed.flatMap(policyAddresses).map((address) => platform.forgetConnections(address)));
     this.#forgetting.add(
       done.catch((error: Error) => report(event("warn", "connections-not-forgotten", { reason: error.message }))),
     );

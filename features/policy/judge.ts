@@ -6,23 +6,23 @@ import { getOrCreate } from "../../base/maps.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import { type NumberedIp, readIp } from "./objects/ip.ts";
 import type { PodSource } from "./objects/objects.ts";
-import { type Decision, decisionOn, type Ends, relationAcross, type Service } from "./verdict.ts";
+import { decisionOn, type PolicyDecision, type PolicyEnds, type ProtocolPort, relationAcross } from "./verdict.ts";
 import type { Viewpoints } from "./viewpoint.ts";
 
 /** Returns the policies' verdict on a connection. `from` and `to` are addresses, after destination NAT. */
-export type Judge = (from: string, to: string, service: Service | undefined) => Decision;
+export type Judge = (from: string, to: string, service: ProtocolPort | undefined) => PolicyDecision;
 
 /**
  * A policy domain at one moment. The function returns the domain reduced to the pods at a connection's two ends. That
  * keeps verdicts fast, because their cost grows with the number of pods.
  */
-export type Snapshot = (ends: Ends) => Cluster;
+export type DomainSnapshot = (ends: PolicyEnds) => Cluster;
 
 /**
  * Takes a snapshot of a policy domain. Only the list of pods is copied, because all other fields are immutable. The
  * index by address is built on first use, because most snapshots are never read.
  */
-export function snapshotOf(cluster: Cluster): Snapshot {
+export function snapshotOf(cluster: Cluster): DomainSnapshot {
   const { judgesHost, podRanges, egressAddresses, namespaces, podGroups, here, policies, resolved } = cluster;
   const all = [...cluster.pods.values()];
   const byAddress = new Map<string, typeof all>();
@@ -35,7 +35,10 @@ export function snapshotOf(cluster: Cluster): Snapshot {
   };
 }
 
-export function judgeOf(snapshots: Readonly<Record<PodSource, Snapshot>>, readViewpoints: () => Viewpoints): Judge {
+export function judgeOf(
+  snapshots: Readonly<Record<PodSource, DomainSnapshot>>,
+  readViewpoints: () => Viewpoints,
+): Judge {
   let viewpoints: Viewpoints | undefined;
   return (from, to, service) => {
     viewpoints ??= readViewpoints();

@@ -41,7 +41,7 @@ export class KubernetesObjects {
     const stored = (kind: keyof PolicyObjects) =>
       this.#store.keys(keyOf(kind, "")).map((key) => jsonIn(this.#store.get(key)));
     const { objects, refused } = readObjects(Object.fromEntries(kinds.map((kind) => [kind, stored(kind)])));
-    for (const object of refused) this.#tell(refusalOf(object));
+    for (const object of refused) this.#tell(refusedObjectEvent(object));
     this.#objects.replace(objects);
     return true;
   }
@@ -85,13 +85,13 @@ export class KubernetesObjects {
       this.#isStoreBehind = true;
       this.#tell(event("warn", "policies-not-stored", { reason: (error as Error).message }));
     }
-    for (const object of refused) this.#tell(refusalOf(object));
+    for (const object of refused) this.#tell(refusedObjectEvent(object));
     return { refused };
   }
 }
 
 /** Builds the log event for a refused object. */
-export function refusalOf({ kind, name, reason }: RefusedObject): EventOutput {
+export function refusedObjectEvent({ kind, name, reason }: RefusedObject): EventOutput {
   return event("warn", "policy-object-refused", { kind, name, reason });
 }
 

@@ -12,7 +12,7 @@ import {
 } from "../../host/nftables/listing.ts";
 import type { Rule } from "../../host/nftables/rules.ts";
 import { entry, hostEntries } from "./compiler/frame.ts";
-import type { Copy, RuleSet, Table, Whole } from "./compiler/rule-set.ts";
+import type { Copy, PolicySet, RuleSet, Whole } from "./compiler/rule-set.ts";
 
 /** Each policy domain has its own table, so that the rules of one can change while those of the other are unknown. */
 export const policyTables = {
@@ -55,7 +55,7 @@ export async function readTable(policyTable: PolicyTable, netns?: string): Promi
   ]);
   const rulesOf = Map.groupBy(rules, ({ chain }) => chain);
   const own = chains.filter(({ table }) => table.family === policyTable.family && table.name === policyTable.name);
-  const tables: (readonly [string, Table])[] = [];
+  const tables: (readonly [string, PolicySet])[] = [];
   // There may be a thousand sets. Read them one at a time, so that other netlink requests need not wait for all of
   // them.
   for (const set of sets) tables.push([set.name, await tableOf(policyTable, set, netns)]);
@@ -102,7 +102,7 @@ async function tableOf(
   policyTable: PolicyTable,
   { name, key, isInterval, data }: ListedSet,
   netns?: string,
-): Promise<Table> {
+): Promise<PolicySet> {
   const [first = "ipv4_addr"] = key;
   const elements = new Map<string, string>();
   if (isInterval)

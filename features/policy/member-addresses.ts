@@ -11,18 +11,22 @@ import type { AddressUsers } from "../../ipam-crdt/address-users.ts";
 import type { FeatureContext, MeshRevisions } from "../feature.ts";
 import { listedHosts } from "./objects/owner-labels.ts";
 import type { Policy } from "./objects/policy.ts";
-import type { HostAddresses } from "./objects/read-cluster-policy.ts";
+import type { MemberWithAddresses } from "./objects/read-cluster-policy.ts";
 
 type Deps = Pick<FeatureContext, "addressUsers" | "members"> & { readonly revisions: Pick<MeshRevisions, "members"> };
 
 /** The maximum length of a label's value, and so of a host name in a selector. */
 const nameLengthMax = 63;
 
-export class MemberAddresses {
+export class PolicyMemberAddresses {
   readonly #deps: Deps;
   readonly #isOwnNode: (host: PeerKey) => boolean;
   #known:
-    | { readonly users: AddressUsers | undefined; readonly members: number; readonly hosts: readonly HostAddresses[] }
+    | {
+        readonly users: AddressUsers | undefined;
+        readonly members: number;
+        readonly hosts: readonly MemberWithAddresses[];
+      }
     | undefined;
 
   /**
@@ -39,7 +43,7 @@ export class MemberAddresses {
    * Returns all members with their addresses. The list is cached, and rebuilt in O(hosts + blocks) when ring or members
    * change.
    */
-  all(): readonly HostAddresses[] {
+  all(): readonly MemberWithAddresses[] {
     const users = this.#deps.addressUsers();
     const members = this.#deps.revisions.members.get();
     if (this.#known?.members !== members || this.#known.users !== users) {

@@ -7,14 +7,14 @@ import { Revision } from "../../base/input.ts";
 import type { TableSpec } from "../../host/kernel/state.ts";
 import { parseAllowedAddress } from "../../host/spoofing/allowed-address.ts";
 import type { DirectoryChange } from "../containers/directory.ts";
-import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import { type EndpointRow, visibleContainerId } from "../containers/endpoint-row.ts";
 import type { Closure } from "../requirement.ts";
 import { closedPortWarnings } from "./closed-published-ports.ts";
 import type { Compiled } from "./compiler/compile.ts";
 import { contestedBy, subjectsOf } from "./compiler/subjects.ts";
 import type { PolicyDeps } from "./deps.ts";
 import { type Guarded, groupGuard } from "./group-guard.ts";
-import type { MemberAddresses } from "./member-addresses.ts";
+import type { PolicyMemberAddresses } from "./member-addresses.ts";
 import { MeshObjects, uidOf } from "./mesh-objects.ts";
 import { Objects } from "./objects/objects.ts";
 import { OtherDomains } from "./other-domains.ts";
@@ -40,7 +40,7 @@ export class MeshDomain implements PolicyDomain {
   /**
    * @param hasAgent tells whether this host has a Kubernetes agent, in which case its pods are in the cluster's domain
    */
-  constructor(deps: PolicyDeps, hosts: MemberAddresses, hasAgent: () => boolean) {
+  constructor(deps: PolicyDeps, hosts: PolicyMemberAddresses, hasAgent: () => boolean) {
     this.objects = new Objects(this.source, () => hosts.all());
     this.#deps = deps;
     this.#hasAgent = hasAgent;
@@ -89,7 +89,9 @@ export class MeshDomain implements PolicyDomain {
 
   place(): void {
     const rows = this.rows();
-    const here = addressesByTag(rows.map((row) => [uidOf(this.#deps.self, idOf(row)), withFloating(row)]));
+    const here = addressesByTag(
+      rows.map((row) => [uidOf(this.#deps.self, visibleContainerId(row)), withFloating(row)]),
+    );
     this.objects.place(here, [...new Set(rows.flatMap(egressAddressesOf))]);
     this.objects.resolved = this.resolved.read(rows, this.objects.policies);
   }

@@ -6,7 +6,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { apiError } from "../../api/error.ts";
-import { firstLevel, type Need } from "../../api/feature-level.ts";
+import { firstLevel, type PendingRecord } from "../../api/feature-level.ts";
 import type { PolicyChangeView } from "../../api/plan.ts";
 import { type PodObject, type PolicyName, type PolicyObject, policyIdOf } from "../../api/policy-types.ts";
 import { parseIpv4 } from "../../base/address.ts";
@@ -17,22 +17,22 @@ import { ipOf } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
 import { jsonIn } from "../../base/json/values.ts";
 import { event } from "../../base/machine.ts";
-import { isShareable } from "../../gossip/shared-values.ts";
+import { isShareableValue } from "../../gossip/shared-values.ts";
 import type { DirectoryChange, DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { FeatureContext } from "../feature.ts";
-import { type Closure, contentOf, requirementIn, withRequirement } from "../requirement.ts";
+import { type Closure, requirementIn, unwrapContent, withRequirement } from "../requirement.ts";
 import { hasRecordOf } from "../shared-value.ts";
-import { refusalOf } from "./kubernetes-objects.ts";
+import { refusedObjectEvent } from "./kubernetes-objects.ts";
 import { levelOfSpec } from "./objects/levels.ts";
 import { readManifest } from "./objects/manifest.ts";
 import { Objects } from "./objects/objects.ts";
 import { withOwner } from "./objects/owner-labels.ts";
 import { noNamespace } from "./objects/pod.ts";
-import { nameIn, namespaceOf } from "./objects/read-objects.ts";
+import { buildNamespaceObject, nameIn } from "./objects/read-objects.ts";
 import {
   clusterPolicySpecs,
-  faultOf,
+  firstErrorIn,
   namespaceLabels,
   objectsIn,
   policySpecs,
@@ -41,7 +41,7 @@ import {
 } from "./objects/shared-values.ts";
 import { unselectableLabelWarnings } from "./unselectable-labels.ts";
 
-export interface MeshDeps extends Pick<FeatureContext, "values" | "share" | "event"> {
+export interface MeshObjectsDeps extends Pick<FeatureContext, "values" | "share" | "event"> {
   readonly directory: Pick<DirectoryView, "all" | "of" | "at">;
   ipam(): { readonly ipv6Prefix: Uint8Array | undefined };
 }
@@ -60,7 +60,7 @@ export function uidOf(host: PeerKey, container: string): string {
 
 export class MeshObjects {
   readonly #objects: Objects;
-  readonly #deps: MeshDeps;
+  readonly #deps: MeshObjectsDeps;
   readonly #policies = new Map<string, PolicyObject>();
   /** The namespaces that a user has applied explicitly. Any other namespace exists only while it has a container. */
   readonly #applied = new Set<string>();
@@ -68,7 +68,7 @@ export class MeshObjects {
   /** Whether any host has labelled a container or shared a policy object, even if only to withdraw the object. */
   isUsed = false;
 
-  constructor(objects: Objects, deps: MeshDeps) {
+  constructor(objects: Objects, deps: MeshObjectsDeps) {
     this.#objects = objects;
     this.#deps = deps;
   }
@@ -86,11 +86,11 @@ export class MeshObjects {
     if (values.length === 0) return false;
     const stored = values.map((name) => [name, this.#deps.values.get(name)] as const);
     const refused = stored.flatMap(([name, value]) => {
-      const fault = value && faultOf(name, value);
+      const fault = value && firstErrorIn(name, value);
       return fault === undefined ? [] : { name, reason: fault.reason };
     });
     // An object with an error counts as absent, and so does its previous version. A closure takes its place.
-    const isReadable = ([name, value]: (typeof stored)[number]) => value !== undefined && !faultOf(name, value);
+    const isReadable = ([name, value]: (typeof stored)[number]) => value !== undefined && !firstErrorIn(name, value);
     const { objects: set } = objectsIn(stored.filter(isReadable));
     const gone = stored.filter((value) => !isReadable(value)).map(([name]) => name);
     const idsOf = (all: readonly string[], kind: (typeof policyValues)[number]) =>
@@ -103,7 +103,7 @@ export class MeshObjects {
     for (const { name } of set.namespaces) this.#applied.add(name);
     this.#objects.change({ set, removed });
     for (const object of refused.slice(0, refusalsLoggedMax))
-      this.#deps.event(refusalOf({ kind: "policies", ...object }));
+      this.#deps.event(refusedObjectEvent({ kind: "policies", ...object }));
     if (refused.length > refusalsLoggedMax)
       this.#deps.event(event("warn", "policy-refusals-omitted", { count: refused.length - refusalsLoggedMax }));
     this.#implyNamespaces(namespaces, []);
@@ -133,7 +133,7 @@ export class MeshObjects {
     const byId = Map.groupBy(entries, ({ id }) => id);
     const gone = [...ids].flatMap((id) => (byId.has(id) ? [] : uidOf(host, id)));
     this.#setPods(
-      [...byId.values()].flatMap((interfaces) => podOf(interfaces) ?? []),
+      [...byId.values()].flatMap((interfaces) => buildPodObject(interfaces) ?? []),
       gone,
     );
     this.#implyNamespaces(changed.filter(isContainer).map(namespaceOfPod), added);
@@ -207,7 +207,7 @@ export class MeshObjects {
     const wanted = new Map<string, Uint8Array | undefined>(sharedValuesOf(manifests).values);
     for (const policy of removed) wanted.set(this.#storedNameOf(policy), undefined);
     const contentIn = (value: Uint8Array | undefined) =>
-      value === undefined ? null : (contentOf(jsonIn(value)) ?? jsonIn(value) ?? "unreadable");
+      value === undefined ? null : (unwrapContent(jsonIn(value)) ?? jsonIn(value) ?? "unreadable");
     return [...wanted]
       .map(([id, value]) => ({ id, before: contentIn(this.#deps.values.get(id)), after: contentIn(value) }))
       .filter(({ before, after }) => !isDeepStrictEqual(before, after));
@@ -267,7 +267,7 @@ export class MeshObjects {
     const usedBy = (entries: readonly DirectoryEntry[]) => new Set(entries.filter(isContainer).map(namespaceOfPod));
     const used = usedBy(usedBy(added).isSupersetOf(new Set(implied)) ? added : this.#deps.directory.all());
     this.#objects.change({
-      set: { ...none, namespaces: implied.filter((name) => used.has(name)).map((name) => namespaceOf(name)) },
+      set: { ...none, namespaces: implied.filter((name) => used.has(name)).map((name) => buildNamespaceObject(name)) },
       removed: { ...none, namespaces: implied.filter((name) => !used.has(name)) },
     });
   }
@@ -289,7 +289,7 @@ function namespaceOfPod({ asPod, labelled }: DirectoryEntry): string {
  * Builds the pod object for a container or pod from the directory entries of its interfaces. Only the addresses that
  * its host owns identify it as a peer. The other addresses become `unprovenAddresses`.
  */
-export function podOf(entries: readonly DirectoryEntry[]): PodObject | undefined {
+export function buildPodObject(entries: readonly DirectoryEntry[]): PodObject | undefined {
   const [first] = entries;
   if (first === undefined) return undefined;
   const { host, id, name, labelled, asPod } = first;
@@ -336,7 +336,9 @@ export function sharedValuesOf(manifests: readonly unknown[]) {
   }
   return {
     values,
-    needs: values.map(([what, value]): Need => ({ what, level: requirementIn(jsonIn(value))?.level ?? firstLevel })),
+    needs: values.map(
+      ([what, value]): PendingRecord => ({ what, level: requirementIn(jsonIn(value))?.level ?? firstLevel }),
+    ),
     policies: read.flatMap((manifest) => (manifest.kind === "Namespace" ? [] : [manifest.policy.metadata])),
   };
 }
@@ -355,7 +357,7 @@ function policyValueOf(name: string, spec: object): ReturnType<typeof sharedValu
  */
 function sharedValueOf(name: string, said: object): readonly [name: string, value: Uint8Array] {
   const value = Buffer.from(JSON.stringify(said));
-  if (isShareable(name, value)) return [name, value];
+  if (isShareableValue(name, value)) return [name, value];
   const length = Math.ceil(value.length / 1024);
   throw apiError("POLICY_INVALID", `${name} is too long: it has ${length} KiB, and the limit is 128 KiB`, {
     object: name,

@@ -5,10 +5,10 @@
  * other domains are left out, so their addresses count as unknown.
  */
 import type { DirectoryChange, DirectoryEntry, DirectoryView } from "../containers/directory.ts";
-import { isContainer, podOf, uidOf } from "./mesh-objects.ts";
+import { buildPodObject, isContainer, uidOf } from "./mesh-objects.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import type { Objects } from "./objects/objects.ts";
-import { namespaceOf } from "./objects/read-objects.ts";
+import { buildNamespaceObject } from "./objects/read-objects.ts";
 
 const isEndpoint = (entry: DirectoryEntry) =>
   isContainer(entry) || (entry.kind === "container" && entry.asPod !== undefined);
@@ -73,7 +73,7 @@ export class OtherDomains {
 
   #set(uid: string, interfaces: readonly DirectoryEntry[]): void {
     const [first] = interfaces;
-    const object = podOf(interfaces);
+    const object = buildPodObject(interfaces);
     if (first === undefined || object === undefined) {
       if (this.#uids.delete(uid)) this.#objects.setOther(uid, undefined);
       return;
@@ -84,7 +84,7 @@ export class OtherDomains {
     this.#objects.setOther(uid, {
       ...object,
       name: `${name}@${first.cluster ?? first.hostName}`,
-      namespaceLabels: namespaceOf(namespace, given).labels,
+      namespaceLabels: buildNamespaceObject(namespace, given).labels,
     });
   }
 }

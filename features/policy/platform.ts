@@ -5,15 +5,15 @@ import { egressBridge } from "../../host/devices/network-devices.ts";
 import { readText } from "../../host/files/text-file.ts";
 import { forgetConnections, scanConnections, type TrackedConnection } from "../../host/filter/tracked-connections.ts";
 import { ownAddresses } from "../../host/underlay/underlay-devices.ts";
-import { Enforcement } from "./enforcement.ts";
+import { PolicyEnforcement } from "./enforcement.ts";
 import { EstablishedConnections, type EstablishedDeps } from "./established.ts";
 import type { PolicyTable } from "./listing.ts";
-import type { HostNetwork } from "./viewpoint.ts";
+import type { HostNetworkConfig } from "./viewpoint.ts";
 
 export interface PolicyPlatform {
   /** Creates the writer of one nftables table. */
-  enforcementOf(table: PolicyTable): Pick<Enforcement, "enforce" | "align" | "doubt" | "counts">;
-  establishedOf(deps: EstablishedDeps): Pick<EstablishedConnections, keyof EstablishedConnections>;
+  createEnforcement(table: PolicyTable): Pick<PolicyEnforcement, "enforce" | "align" | "doubt" | "counts">;
+  trackEstablished(deps: EstablishedDeps): Pick<EstablishedConnections, keyof EstablishedConnections>;
   /** Enables br_netfilter on the mesh's bridges. A repeated call is cheap. @throws HOST_REQUIREMENT_MISSING */
   filterBridgedFrames(): Promise<void>;
   /** Deletes the conntrack entries of an address. @throws HOST_NETLINK_REFUSED */
@@ -21,7 +21,7 @@ export interface PolicyPlatform {
   /** Passes the conntrack entries of these addresses to `visit`, in slices. @throws HOST_NETLINK_REFUSED */
   scanConnections(addresses: ReadonlySet<string>, visit: (slice: readonly TrackedConnection[]) => void): Promise<void>;
   /** Dumps the host's links and addresses. */
-  readHostNetwork(): HostNetwork;
+  readHostNetwork(): HostNetworkConfig;
   /** Reads only the field `hasProxy` of `readHostNetwork`, which is much cheaper. */
   hasDockerProxy(): boolean;
 }
@@ -32,8 +32,8 @@ function hasDockerProxy(): boolean {
 }
 
 export const realPolicyPlatform: PolicyPlatform = {
-  enforcementOf: (table) => new Enforcement(table),
-  establishedOf: (deps) => new EstablishedConnections(deps),
+  createEnforcement: (table) => new PolicyEnforcement(table),
+  trackEstablished: (deps) => new EstablishedConnections(deps),
   filterBridgedFrames,
   forgetConnections,
   scanConnections,

@@ -12,7 +12,7 @@ const formatted = new WeakMap<Attachment | EgressInterface, readonly string[]>()
  * Returns all addresses at which policies apply to an interface. They include its link-local address, which the whole
  * mesh can reach, although that address does not identify the container as a peer (`Pod.peerAddresses`).
  */
-export function judgedAddresses(row: Attachment): readonly string[] {
+export function policyAddresses(row: Attachment): readonly string[] {
   return getOrCreate(formatted, row, () => [...addressesOn(row), linkLocalOfMac(row.mac), ...egressAddressesOf(row)]);
 }
 
@@ -33,11 +33,11 @@ export function egressAddressesOf({ egressInterface }: Attachment): readonly str
  * Outside Kubernetes, policies apply to these too.
  */
 export function withFloating(row: Attachment): readonly string[] {
-  return row.allowed?.length ? [...new Set([...judgedAddresses(row), ...floatingOn(row)])] : judgedAddresses(row);
+  return row.allowed?.length ? [...new Set([...policyAddresses(row), ...floatingOn(row)])] : policyAddresses(row);
 }
 
 export function isAmong(row: Attachment, addresses: ReadonlySet<string>): boolean {
-  return judgedAddresses(row).some((text) => addresses.has(text));
+  return policyAddresses(row).some((text) => addresses.has(text));
 }
 
 /** Collects the addresses of all interfaces of each pod, by the pod's tag. An interface without a tag is skipped. */

@@ -16,11 +16,18 @@ import { byPrecedence, policiesOn } from "./compiler/subjects.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import { type NumberedIp, readIp } from "./objects/ip.ts";
 import { noNamespace, type Pod } from "./objects/pod.ts";
-import { type Direction, directions, type PodPeer, type Policy, type Rule, selectsPod } from "./objects/policy.ts";
+import {
+  type Direction,
+  directions,
+  type PodPeer,
+  type Policy,
+  type PolicyRule,
+  selectsPod,
+} from "./objects/policy.ts";
 import { requiredLabels } from "./objects/selector.ts";
 import { peerText, portText } from "./rule-text.ts";
 import { type HostOf, selectionFinder } from "./selections.ts";
-import { type Ends, identifies, isOfClusterPolicy, podAt } from "./verdict.ts";
+import { identifies, isOfClusterPolicy, type PolicyEnds, podAt } from "./verdict.ts";
 
 /**
  * Builds the API's status of one policy domain.
@@ -122,7 +129,7 @@ function selectedBy({ subjects }: Policy, pods: readonly Pod[], { namespaces }: 
 function ruleViews(
   policy: Policy,
   find: (peer: PodPeer) => SelectionView,
-  countOf: (rule: Rule) => number | null,
+  countOf: (rule: PolicyRule) => number | null,
 ): PolicyView["rules"] {
   const rules = directions.flatMap((direction) => policy[direction] ?? []);
   const deniesStrangers = new Set(rules.filter((rule) => rule.isForStrangers).map(({ id }) => id));
@@ -165,7 +172,7 @@ export function namedEndView(cluster: Cluster, ip: NumberedIp, own: readonly str
  * same family, which is IPv4 if there is a choice.
  * @throws POLICY_POD_NOT_FOUND, API_REQUEST_INVALID
  */
-export function endsMeant(cluster: Cluster, from: string, to: string, source: keyof typeof nameless): Ends {
+export function endsMeant(cluster: Cluster, from: string, to: string, source: keyof typeof nameless): PolicyEnds {
   const sources = addressesMeant(cluster, from, source);
   const targets = addressesMeant(cluster, to, source);
   for (const start of sources) {

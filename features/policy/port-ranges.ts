@@ -1,14 +1,14 @@
 /** Merges consecutive ports into ranges, for the policy rules that warnings and suggestions show to users. */
-import type { Service } from "./verdict.ts";
+import type { ProtocolPort } from "./verdict.ts";
 
 /** The ports of one protocol from `port` to `last`, both included. */
-export interface PortRange extends Service {
+export interface ProtocolPortRange extends ProtocolPort {
   readonly last: number;
 }
 
 /** Merges ports into ranges, sorted by protocol and port. The input may contain duplicates. */
-export function portRangesOf(services: readonly Service[]): readonly PortRange[] {
-  const ranges: (Service & { last: number })[] = [];
+export function portRangesOf(services: readonly ProtocolPort[]): readonly ProtocolPortRange[] {
+  const ranges: (ProtocolPort & { last: number })[] = [];
   for (const { protocol, port } of services.toSorted(
     (a, b) => a.protocol.localeCompare(b.protocol) || a.port - b.port,
   )) {

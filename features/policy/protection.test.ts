@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { snapshotOf } from "./judge.ts";
 import { Objects } from "./objects/objects.ts";
 import type { Pod } from "./objects/pod.ts";
-import { namespaceOf } from "./objects/read-objects.ts";
+import { buildNamespaceObject } from "./objects/read-objects.ts";
 import { endsMeant } from "./policy-view.ts";
 import { protectionFinder, protectionOf } from "./protection.ts";
 import { relationOf, verdictOn } from "./verdict.ts";
@@ -20,7 +20,7 @@ function meshWith({ spec, clusterSpec, ownNetworks }: { spec?: object; clusterSp
   const objects = new Objects("mesh", () => []);
   objects.setPodRanges(["10.32.0.0/12"]);
   const refused = objects.replace({
-    namespaces: ["shop", "other"].map((name) => namespaceOf(name)),
+    namespaces: ["shop", "other"].map((name) => buildNamespaceObject(name)),
     pods: [{ ...pod("shop", "db", "10.32.0.1"), ...ownNetworks }, pod("other", "client", "10.40.0.1")],
     policies: spec ? [{ metadata: { namespace: "shop", name: "p" }, spec: { podSelector: {}, ...spec } }] : [],
     clusterPolicies: clusterSpec

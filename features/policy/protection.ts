@@ -7,13 +7,13 @@ import type { ProtectionView } from "../../api/mesh-map.ts";
 import { IpSet } from "../../base/ip-set.ts";
 import { decidedPorts } from "./compiler/ports.ts";
 import { policiesOn, rulesOf } from "./compiler/subjects.ts";
-import type { Snapshot } from "./judge.ts";
+import type { DomainSnapshot } from "./judge.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import { parseBlock, readIp } from "./objects/ip.ts";
 import type { PodSource } from "./objects/objects.ts";
-import { hostLabel } from "./objects/owner-labels.ts";
+import { hostLabelKey } from "./objects/owner-labels.ts";
 import { noNamespace, type Pod } from "./objects/pod.ts";
-import { type PodPeer, portMax, protocols, type Rule } from "./objects/policy.ts";
+import { type PodPeer, type PolicyRule, portMax, protocols } from "./objects/policy.ts";
 import { podAt } from "./verdict.ts";
 import type { Viewpoints } from "./viewpoint.ts";
 
@@ -26,14 +26,14 @@ const unknownProtection: ProtectionView = {
 };
 
 /** The labels that every container or namespace has, whatever its author chose. */
-const universalLabels = [hostLabel, "kubernetes.io/metadata.name"];
+const universalLabels = [hostLabelKey, "kubernetes.io/metadata.name"];
 
 /**
  * Returns a function that gives the protection of the container with an address, on any host. A call costs
  * O(policies) if the container or the policies have changed since the last one.
  */
 export function protectionFinder(
-  snapshots: Readonly<Record<PodSource, Snapshot>>,
+  snapshots: Readonly<Record<PodSource, DomainSnapshot>>,
   viewpoints: Viewpoints,
 ): (address: string) => ProtectionView {
   return (address) => {
@@ -68,7 +68,7 @@ export function protectionOf(pod: Pod, cluster: Cluster): ProtectionView {
   const { rules } = rulesOf("ingress", selecting);
   const known = rules.filter(({ isForStrangers }) => !isForStrangers);
   const clientsOf = new Map(known.map((rule) => [rule, matchedClients(rule, cluster)]));
-  const acceptedBy = (matching: readonly Rule[]) =>
+  const acceptedBy = (matching: readonly PolicyRule[]) =>
     protocols.map((protocol) => ({ protocol, ranges: acceptedPorts(matching, protocol, pod) }));
   const toUnrelated = acceptedBy(known.filter((rule) => clientsOf.get(rule) !== "some"));
   // The clients that fare worst match every Deny rule and no selective Accept rule. A Pass rule may help or harm them.
@@ -96,7 +96,11 @@ interface PortRange {
 }
 
 /** Returns the ports that the rules accept, with adjacent ranges merged. */
-function acceptedPorts(rules: readonly Rule[], protocol: (typeof protocols)[number], pod: Pod): readonly PortRange[] {
+function acceptedPorts(
+  rules: readonly PolicyRule[],
+  protocol: (typeof protocols)[number],
+  pod: Pod,
+): readonly PortRange[] {
   const ranges: PortRange[] = [];
   for (const { first, last, rule } of decidedPorts(rules, protocol, pod.ports)) {
     if (rule.action !== "Accept") continue;
@@ -123,7 +127,7 @@ function formatPorts(protocol: string, range: PortRange): string {
  */
 type Clients = "all" | "most" | "some";
 
-function matchedClients({ peers }: Rule, { podRanges }: Cluster): Clients {
+function matchedClients({ peers }: PolicyRule, { podRanges }: Cluster): Clients {
   if (peers === undefined) return "all";
   const blocks = peers.filter((peer) => peer.kind === "block");
   const ranges = podRanges.flatMap((text) => parseBlock(text) ?? []);

@@ -8,11 +8,11 @@ import type { Ip } from "../../base/ip.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Clock, Millis } from "../../base/time.ts";
 import type { DirectoryView } from "../containers/directory.ts";
-import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import { type EndpointRow, visibleContainerId } from "../containers/endpoint-row.ts";
 import type { ResolvedNames } from "../dns/resolved-names.ts";
 import type { Cluster, NamedAddress } from "./objects/cluster.ts";
 import type { PolicyPlatform } from "./platform.ts";
-import { judgedAddresses } from "./pod-interface.ts";
+import { policyAddresses } from "./pod-interface.ts";
 
 /** The DNS server's record of its responses. */
 export interface Responses {
@@ -94,9 +94,9 @@ export class ResolvedAddresses {
       const all = this.#deps.responses.resolvedNames.of(row).all();
       const counted = getOrCreate(this.#counted, all, () => {
         const fresh = all.filter((named) => getOrCreate(this.#counts, named, () => this.#isCounted(named)));
-        return this.#reused(judgedAddresses(row)[0] ?? "", fresh);
+        return this.#reused(policyAddresses(row)[0] ?? "", fresh);
       });
-      for (const address of counted.length > 0 ? judgedAddresses(row) : [])
+      for (const address of counted.length > 0 ? policyAddresses(row) : [])
         next.set(address, next.get(address)?.concat(counted) ?? counted);
     }
     for (const [client, fresh] of next) next.set(client, this.#reused(client, fresh));
@@ -107,7 +107,7 @@ export class ResolvedAddresses {
 
   /** Calls `retainConnected` for the containers that have addresses for a rule. @throws HOST_NETLINK_REFUSED */
   retainConnected(rows: readonly EndpointRow[]): Promise<void> {
-    const clients = rows.filter((row) => judgedAddresses(row).some((address) => this.#last.has(address)));
+    const clients = rows.filter((row) => policyAddresses(row).some((address) => this.#last.has(address)));
     return retainConnected(clients, { ...this.#deps, resolvedNames: this.#deps.responses.resolvedNames });
   }
 
@@ -137,7 +137,7 @@ export class ResolvedAddresses {
         entries.flatMap(({ addresses }) => addresses),
       );
     // A starting container is not in the directory yet.
-    for (const own of Map.groupBy(rows, idOf).values()) add(own, own.flatMap(judgedAddresses));
+    for (const own of Map.groupBy(rows, visibleContainerId).values()) add(own, own.flatMap(policyAddresses));
     return found;
   }
 
@@ -161,7 +161,7 @@ export async function retainConnected(
   rows: readonly EndpointRow[],
   { resolvedNames, clock, platform }: Pick<Deps, "clock" | "platform"> & Pick<Responses, "resolvedNames">,
 ): Promise<void> {
-  const clients = new Set(rows.flatMap(judgedAddresses));
+  const clients = new Set(rows.flatMap(policyAddresses));
   if (clients.size === 0) return;
   const serversOf = new Map(Array.from(clients, (client) => [client, new Set<string>()]));
   await platform.scanConnections(clients, (connections) => {
@@ -169,7 +169,7 @@ export async function retainConnected(
       serversOf.get(client.address)?.add(server.address).add(dialled.address);
   });
   for (const row of rows) {
-    const servers = new Set(judgedAddresses(row).flatMap((address) => [...(serversOf.get(address) ?? [])]));
+    const servers = new Set(policyAddresses(row).flatMap((address) => [...(serversOf.get(address) ?? [])]));
     if (servers.size > 0) resolvedNames.of(row).retain(clock.now(), servers);
   }
 }

@@ -1,7 +1,7 @@
 /** The peers and ports of policies in words, for `weave policy show`. Selectors have kubectl's notation. Pure. */
 import { type IpRange, ipFromValue, prefixOf, rangeOf } from "../../base/ip.ts";
-import { type Peer, type Port, portMax } from "./objects/policy.ts";
-import type { Selector } from "./objects/selector.ts";
+import { type Peer, type PolicyPort, portMax } from "./objects/policy.ts";
+import type { PolicySelector } from "./objects/selector.ts";
 
 /** @example "app=web in the namespace shop", "10.0.0.0/8 except 10.1.0.0/16" */
 export function peerText(peer: Peer): string {
@@ -12,22 +12,22 @@ export function peerText(peer: Peer): string {
 }
 
 /** @example "TCP 5432", "UDP 8000-8100", "TCP port named http", "all SCTP ports" */
-export function portText({ protocol, port }: Port): string {
+export function portText({ protocol, port }: PolicyPort): string {
   if (typeof port === "string") return `${protocol} port named ${port}`;
   if (port.first === 0 && port.last === portMax) return `all ${protocol} ports`;
   return `${protocol} ${port.first}${port.first === port.last ? "" : `-${port.last}`}`;
 }
 
-function namespacesText(namespaces: string | Selector): string {
+function namespacesText(namespaces: string | PolicySelector): string {
   if (typeof namespaces === "string") return `the namespace ${namespaces}`;
   return namespaces.requirements.length === 0 ? "all namespaces" : `namespaces with ${selectorText(namespaces)}`;
 }
 
-function selectorText({ requirements }: Selector): string {
+function selectorText({ requirements }: PolicySelector): string {
   return requirements.map(requirementText).join(",");
 }
 
-function requirementText({ key, operator, values }: Selector["requirements"][number]): string {
+function requirementText({ key, operator, values }: PolicySelector["requirements"][number]): string {
   const list = [...values].join(",");
   switch (operator) {
     case "In":

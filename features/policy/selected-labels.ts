@@ -11,7 +11,7 @@ import { type Millis, never } from "../../base/time.ts";
 import { quarantineMs } from "../../ipam-crdt/assigned-addresses.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import { SharedValue, validItems } from "../shared-value.ts";
-import { clusterLabel, hostLabel } from "./objects/owner-labels.ts";
+import { clusterLabel, hostLabelKey } from "./objects/owner-labels.ts";
 import { type PodPeer, type Policy, podPeersOf } from "./objects/policy.ts";
 
 /** Stands for all keys. A node shares it in place of more than `sharedKeysMax` keys. */
@@ -121,13 +121,13 @@ export class SelectedLabels implements Feature {
 /** Returns the label keys that the peers' pod selectors test, without the owner labels, which no container chooses. */
 export function keysTestedBy(peers: readonly PodPeer[]): readonly string[] {
   const keys = new Set(peers.flatMap(({ pods }) => pods.requirements.map(({ key }) => key)));
-  return [...keys].filter((key) => key !== hostLabel && key !== clusterLabel).toSorted();
+  return [...keys].filter((key) => key !== hostLabelKey && key !== clusterLabel).toSorted();
 }
 
 /** A cluster's policy reads a container's labels only in a peer that also tests `weave.host`. */
 function keysToShare(policies: ReadonlyMap<string, Policy>): readonly string[] {
   const selectsContainers = ({ otherDomains, pods }: PodPeer) =>
-    otherDomains === "selected" && pods.requirements.some(({ key }) => key === hostLabel);
+    otherDomains === "selected" && pods.requirements.some(({ key }) => key === hostLabelKey);
   const keys = keysTestedBy([...policies.values()].flatMap(podPeersOf).filter(selectsContainers));
   return keys.length > sharedKeysMax ? [everyKey] : keys;
 }

@@ -8,10 +8,10 @@ import { areSameItems } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Compiled } from "./compiler/compile.ts";
-import type { Subject } from "./compiler/subjects.ts";
+import type { PolicySubject } from "./compiler/subjects.ts";
 import type { Cluster, NamedAddress } from "./objects/cluster.ts";
 import type { Pod } from "./objects/pod.ts";
-import { type Direction, directions, type Rule, selectsPod } from "./objects/policy.ts";
+import { type Direction, directions, type PolicyRule, selectsPod } from "./objects/policy.ts";
 import { withFloating } from "./pod-interface.ts";
 
 /** If more pods than this change at once, all subjects become stale, because comparing would block the router. */
@@ -22,7 +22,7 @@ interface Version extends Pick<Cluster, "policies" | "namespaces" | "here" | "re
   readonly pods: ReadonlySet<Pod>;
   readonly rows: readonly EndpointRow[];
   /** The subjects that refuse some connections, by address. */
-  readonly subjects: Readonly<Record<Direction, ReadonlyMap<string, Subject>>>;
+  readonly subjects: Readonly<Record<Direction, ReadonlyMap<string, PolicySubject>>>;
 }
 
 export class StaleSubjects {
@@ -91,8 +91,8 @@ function versionOf(
   rows: readonly EndpointRow[],
   { subjects, closed, restricted }: Compiled,
 ): Version {
-  const byAddress = (all: readonly Subject[], refusing: ReadonlySet<string>) => {
-    const found = new Map<string, Subject>();
+  const byAddress = (all: readonly PolicySubject[], refusing: ReadonlySet<string>) => {
+    const found = new Map<string, PolicySubject>();
     // As in the kernel's rules, the first subject with an address decides.
     for (const subject of all)
       for (const { text } of subject.pod.addresses) if (refusing.has(text)) getOrCreate(found, text, () => subject);
@@ -139,7 +139,7 @@ function* tightened(before: Version, after: Version): Generator<string> {
 }
 
 /** Compares the rules' contents too, because a policy is parsed again whenever it is applied, even unchanged. */
-function hasOtherRules(before: Subject, after: Subject): boolean {
+function hasOtherRules(before: PolicySubject, after: PolicySubject): boolean {
   return !areSameItems(before.rules, after.rules, (a, b) => a === b || isDeepStrictEqual(a, b));
 }
 
@@ -157,7 +157,7 @@ function hasLostName(before: readonly NamedAddress[] = [], after: readonly Named
 }
 
 /** Returns a test for whether a rule that is in both versions may deny more, because the pods that it matches differ. */
-function peerComparison(before: Version, after: Version): (rule: Rule) => boolean {
+function peerComparison(before: Version, after: Version): (rule: PolicyRule) => boolean {
   const changedIn = (own: Version, other: Version) =>
     [...own.pods].filter(
       (pod) => !other.pods.has(pod) || own.namespaces.get(pod.namespace) !== other.namespaces.get(pod.namespace),
@@ -167,7 +167,7 @@ function peerComparison(before: Version, after: Version): (rule: Rule) => boolea
   if (gone.length + come.length > comparedPodsMax) return () => true;
   const hasNamedPorts = [...gone, ...come].some(({ ports }) => ports.length > 0);
   const hasNewStrangers = !peerAddressesOf(gone).isSubsetOf(peerAddressesOf(come));
-  const isStricter = ({ action, peers = [], ports = [], isForStrangers }: Rule) => {
+  const isStricter = ({ action, peers = [], ports = [], isForStrangers }: PolicyRule) => {
     if (hasNamedPorts && ports.some(({ port }) => typeof port === "string")) return true;
     if (isForStrangers && hasNewStrangers) return true;
     const matching = (pods: readonly Pod[], { namespaces }: Version) =>
@@ -179,7 +179,7 @@ function peerComparison(before: Version, after: Version): (rule: Rule) => boolea
     // A Pass rule is stricter either way, because the next tier may accept or deny.
     return (action !== "Deny" && !earlier.isSubsetOf(later)) || (action !== "Accept" && !later.isSubsetOf(earlier));
   };
-  const results = new Map<Rule, boolean>();
+  const results = new Map<PolicyRule, boolean>();
   return (rule) => gone.length + come.length > 0 && getOrCreate(results, rule, () => isStricter(rule));
 }
 

@@ -6,7 +6,7 @@ import { testVariants } from "../../base/testing/variants.ts";
 import { recordTag } from "../../host/containers/attachment.ts";
 import type { DirectoryEntry } from "../containers/directory.ts";
 import { a, b } from "../containers/testing/memory-mesh.ts";
-import { type MeshDeps, MeshObjects, podOf } from "./mesh-objects.ts";
+import { buildPodObject, MeshObjects, type MeshObjectsDeps } from "./mesh-objects.ts";
 import { parseBlock } from "./objects/ip.ts";
 import { Objects } from "./objects/objects.ts";
 import { withOwner } from "./objects/owner-labels.ts";
@@ -229,7 +229,7 @@ function readers(cluster: string | undefined, entries: DirectoryEntry[]) {
     at: (address: string) => entries.find(({ addresses }) => addresses.includes(address)),
   };
   const ipam = () => ({ ipv6Prefix: Uint8Array.of(0xfd, ...new Uint8Array(11)) });
-  const mesh = new MeshObjects(objects, { directory, ipam, values: { all: () => [] } } as unknown as MeshDeps);
+  const mesh = new MeshObjects(objects, { directory, ipam, values: { all: () => [] } } as unknown as MeshObjectsDeps);
   const others = new OtherDomains(objects, directory, objects);
   if (cluster === undefined) mesh.readAll();
   others.readAll();
@@ -317,14 +317,14 @@ test("a host that has become a node has no container left in the mesh's policy d
 });
 
 test("a pod is shown without its namespace twice, and by its id if it has no name", () => {
-  const names = ["shop/web", undefined].map((name) => podOf([{ ...entryOf(ofNode), name }])?.name);
+  const names = ["shop/web", undefined].map((name) => buildPodObject([{ ...entryOf(ofNode), name }])?.name);
   expect(names).toEqual(["web", "id"]);
-  expect(podOf([{ ...entryOf(ofNode), name: "bank/web" }])?.name).toBe("bank/web");
+  expect(buildPodObject([{ ...entryOf(ofNode), name: "bank/web" }])?.name).toBe("bank/web");
 });
 
 test("a container has the Docker networks that any of its interfaces reports", () => {
   const ownNetworks = [{ name: "back", hasEgress: false }];
-  expect(podOf([entryOf(entry), { ...entryOf(entry), ownNetworks }])?.ownNetworks).toEqual(ownNetworks);
+  expect(buildPodObject([entryOf(entry), { ...entryOf(entry), ownNetworks }])?.ownNetworks).toEqual(ownNetworks);
 });
 
 test("an address that a node takes over from a host does not stay in the mesh's policy domain", () => {

@@ -5,24 +5,24 @@
 import type { Protocol } from "../../api/policy-types.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { isOf } from "./compiler/blocks.ts";
-import { hasName } from "./compiler/domain-names.ts";
+import { permitsByName } from "./compiler/domain-names.ts";
 import { resolverPort } from "./compiler/frame.ts";
 import { decidedPorts, spansOf } from "./compiler/ports.ts";
 import { contestedBy, isolates, policiesOn, rulesOf } from "./compiler/subjects.ts";
 import { appliedOf, byDefault, decidingWithoutPort } from "./compiler/tiers.ts";
 import type { Cluster } from "./objects/cluster.ts";
-import { contains, type NumberedIp, parseBlock, readIp } from "./objects/ip.ts";
+import { blockContains, type NumberedIp, parseBlock, readIp } from "./objects/ip.ts";
 import { noNamespace, type Pod } from "./objects/pod.ts";
-import { type Direction, directions, type Peer, protocols, type Rule, selectsPod } from "./objects/policy.ts";
+import { type Direction, directions, type Peer, type PolicyRule, protocols, selectsPod } from "./objects/policy.ts";
 
-export interface Ends {
+export interface PolicyEnds {
   readonly from: NumberedIp;
   readonly to: NumberedIp;
   /** The address that the client connected to, if the host has translated it into `to`. */
   readonly dialled?: NumberedIp;
 }
 
-export interface Service {
+export interface ProtocolPort {
   readonly protocol: Protocol;
   readonly port: number;
 }
@@ -45,7 +45,7 @@ export interface DirectionRelation {
   /** NetworkPolicies that isolate the pod at this end. */
   readonly isolatedBy: readonly string[];
   /** The rules that match the other end on at least one port, in order of precedence. */
-  readonly rules: readonly Rule[];
+  readonly rules: readonly PolicyRule[];
   /** Whether a rule has `domainNames`, but this container has resolved none of them to the other end's address. */
   readonly hasOtherNames?: boolean;
   /** Present if this end follows another policy domain. `cluster` names that domain if this host lacks its policies. */
@@ -64,18 +64,18 @@ export interface PolicyDomains {
 
 /** The rule that accepts a connection at each end. It is undefined if that end needs no rule, or if no rule accepts. */
 export interface Passes {
-  readonly egress: Rule | undefined;
-  readonly ingress: Rule | undefined;
+  readonly egress: PolicyRule | undefined;
+  readonly ingress: PolicyRule | undefined;
 }
 
-export interface Verdict extends Passes {
+export interface PolicyVerdict extends Passes {
   readonly isAllowed: boolean;
   /** For each end, the Pass rules that apply to the connection, followed by the rule that decides. */
-  readonly applied: Readonly<Record<Direction, readonly Rule[]>>;
+  readonly applied: Readonly<Record<Direction, readonly PolicyRule[]>>;
 }
 
 /** A range of ports, from `first` to `last` inclusive, that the same rules open. */
-export interface Opening extends Passes {
+export interface OpenPortRange extends Passes {
   readonly protocol: Protocol;
   readonly first: number;
   readonly last: number;
@@ -85,7 +85,7 @@ export interface Opening extends Passes {
  * The built-in rule that accepts a container's queries to its resolver's DNS servers. Outside Kubernetes it precedes
  * all egress rules, as in the nftables rules (`compiler/frame.ts`).
  */
-const dnsRule: Rule = {
+const dnsRule: PolicyRule = {
   id: "built-in DNS",
   tier: "Admin",
   action: "Accept",
@@ -94,7 +94,7 @@ const dnsRule: Rule = {
 };
 
 /** Finds the rules of one policy domain that apply between two addresses. `own` lists the addresses of this host. */
-export function relationOf(cluster: Cluster, ends: Ends, own: readonly string[]): Relation {
+export function relationOf(cluster: Cluster, ends: PolicyEnds, own: readonly string[]): Relation {
   const from = podAt(cluster, ends.from.text);
   const to = podAt(cluster, ends.to.text);
   const on = (direction: Direction): DirectionRelation => {
@@ -106,8 +106,8 @@ export function relationOf(cluster: Cluster, ends: Ends, own: readonly string[])
     const { selecting, all, resolvers } = rulesAt(cluster, direction, at);
     const isStranger = selecting.length > 0 && ![...cluster.pods.values()].some((pod) => identifies(address, pod));
     const names = cluster.resolved?.get(at.text)?.filter((named) => named.address === address.text) ?? [];
-    const matches = (rule: Rule) =>
-      matchesPeer(cluster, rule, peer, address) || names.some((named) => hasName(rule, named));
+    const matches = (rule: PolicyRule) =>
+      matchesPeer(cluster, rule, peer, address) || names.some((named) => permitsByName(rule, named));
     const rules = all.filter((rule) => (isStranger || !rule.isForStrangers) && matches(rule));
     const hasOtherNames = all.some((rule) => rule.domainNames !== undefined && !rules.includes(rule));
     const isDnsQuery = isEgress && resolvers.includes((ends.dialled ?? ends.to).text);
@@ -132,7 +132,7 @@ export function relationOf(cluster: Cluster, ends: Ends, own: readonly string[])
  */
 export function relationAcross(
   cluster: Cluster,
-  ends: Ends,
+  ends: PolicyEnds,
   { addresses, domains }: { readonly addresses: readonly string[]; readonly domains?: PolicyDomains },
 ): Relation {
   const asked = relationOf(cluster, ends, addresses);
@@ -176,32 +176,32 @@ function rulesAt(cluster: Cluster, direction: Direction, { text }: NumberedIp) {
   };
 }
 
-function meshExemption(cluster: Cluster, ends: Ends, { from, to }: Relation): Relation["exempt"] {
+function meshExemption(cluster: Cluster, ends: PolicyEnds, { from, to }: Relation): Relation["exempt"] {
   if (from === undefined) return undefined;
   if (from === to && cluster.egressAddresses.includes(ends.from.text) && ends.dialled === undefined) return "itself";
-  const isOutside = to === undefined && ends.to.text !== linkLocalAddress && !isInRange(cluster, ends.to);
+  const isOutside = to === undefined && ends.to.text !== linkLocalAddress && !isInPolicyRange(cluster, ends.to);
   return isOutside && from.ownNetworks?.some(({ hasEgress }) => hasEgress) ? "own-network" : undefined;
 }
 
 /** Whether the address is in the mesh's range. */
-export function isInRange({ podRanges }: Cluster, address: NumberedIp): boolean {
-  return podRanges.flatMap((text) => parseBlock(text) ?? []).some((range) => contains(range, address));
+export function isInPolicyRange({ podRanges }: Cluster, address: NumberedIp): boolean {
+  return podRanges.flatMap((text) => parseBlock(text) ?? []).some((range) => blockContains(range, address));
 }
 
 export function identifies(address: NumberedIp, pod: Pod | undefined): boolean {
   return pod?.peerAddresses.some(({ text }) => text === address.text) ?? false;
 }
 
-export function isOfClusterPolicy(rule: Rule): rule is Rule & { readonly tier: "Admin" | "Baseline" } {
+export function isOfClusterPolicy(rule: PolicyRule): rule is PolicyRule & { readonly tier: "Admin" | "Baseline" } {
   return rule !== dnsRule && (rule.tier === "Admin" || rule.tier === "Baseline");
 }
 
-export function verdictOn(relation: Relation, { protocol, port }: Service): Verdict {
-  const hasPort = ({ first, last }: Pick<Opening, "first" | "last">) => first <= port && port <= last;
+export function verdictOn(relation: Relation, { protocol, port }: ProtocolPort): PolicyVerdict {
+  const hasPort = ({ first, last }: Pick<OpenPortRange, "first" | "last">) => first <= port && port <= last;
   const at = (direction: Direction) => openOn(relation, direction, protocol).find(hasPort);
   const egress = at("egress");
   const ingress = at("ingress");
-  const matches = (rule: Rule) => spansOf(rule, protocol, relation.to?.ports ?? []).some(hasPort);
+  const matches = (rule: PolicyRule) => spansOf(rule, protocol, relation.to?.ports ?? []).some(hasPort);
   const appliedOn = (direction: Direction) =>
     relation.exempt === undefined ? appliedOf(relation[direction].rules.filter(matches)) : [];
   return {
@@ -213,18 +213,18 @@ export function verdictOn(relation: Relation, { protocol, port }: Service): Verd
 }
 
 /** The verdict on traffic between two ends, and the ids of the policies that decided it. */
-export interface Decision {
+export interface PolicyDecision {
   readonly verdict: "allowed" | "denied" | "unjudged";
   readonly policies: readonly string[];
 }
 
-const unjudged: Decision = { verdict: "unjudged", policies: [] };
+const unjudged: PolicyDecision = { verdict: "unjudged", policies: [] };
 
 /**
  * Returns the verdict on a connection. It is "unjudged" if no policy applies at either end, or if another cluster might
  * still deny the connection. `service` is undefined for a protocol without ports.
  */
-export function decisionOn(relation: Relation, service: Service | undefined): Decision {
+export function decisionOn(relation: Relation, service: ProtocolPort | undefined): PolicyDecision {
   const { exempt, egress, ingress } = relation;
   if (exempt !== undefined || [egress, ingress].every(({ rules }) => rules[0] === byDefault)) return unjudged;
   const ends = directions.map((direction) => verdictAt(relation, direction, service));
@@ -236,7 +236,7 @@ export function decisionOn(relation: Relation, service: Service | undefined): De
 }
 
 /** Returns the verdict of one end's rules, with the deciding rule and its policy, or else the isolating policies. */
-export function verdictAt(relation: Relation, direction: Direction, service: Service | undefined) {
+export function verdictAt(relation: Relation, direction: Direction, service: ProtocolPort | undefined) {
   const { rules, isolatedBy } = relation[direction];
   const applied = service && verdictOn(relation, service).applied;
   const rule = applied ? applied[direction].find(({ action }) => action !== "Pass") : decidingWithoutPort(rules);
@@ -246,7 +246,7 @@ export function verdictAt(relation: Relation, direction: Direction, service: Ser
 }
 
 /** All ports that are open from one end to the other. */
-export function openingsOf(relation: Relation): readonly Opening[] {
+export function openingsOf(relation: Relation): readonly OpenPortRange[] {
   return protocols.flatMap((protocol) => {
     const into = openOn(relation, "ingress", protocol);
     return openOn(relation, "egress", protocol).flatMap((out) =>
@@ -289,7 +289,12 @@ function holdersOf({ pods, judgesHost }: Cluster, address: string): readonly Pod
   return (owners.length > 0 ? owners : all).filter(isLabelled).slice(0, 1);
 }
 
-function matchesPeer({ namespaces }: Cluster, { peers }: Rule, pod: Pod | undefined, address: NumberedIp): boolean {
+function matchesPeer(
+  { namespaces }: Cluster,
+  { peers }: PolicyRule,
+  pod: Pod | undefined,
+  address: NumberedIp,
+): boolean {
   const names = (peer: Peer) =>
     peer.kind === "block" ? isOf(peer, address) : pod !== undefined && selectsPod(peer, pod, namespaces);
   return peers === undefined || peers.some(names);

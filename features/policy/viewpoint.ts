@@ -9,21 +9,21 @@ import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import type { Objects, PodSource } from "./objects/objects.ts";
 import { belongsTo } from "./other-domains.ts";
-import { egressAddressesOf, judgedAddresses, withFloating } from "./pod-interface.ts";
+import { egressAddressesOf, policyAddresses, withFloating } from "./pod-interface.ts";
 import { policyDomainOf } from "./policy-domain.ts";
-import type { Ends, PolicyDomains } from "./verdict.ts";
+import type { PolicyDomains, PolicyEnds } from "./verdict.ts";
 
 /**
  * The Kubernetes Service ranges that clusters offer to the mesh, and this node's anonymous client, which is the address
  * that stands for other hosts when they use a Service.
  */
-export interface Services {
+export interface OfferedServices {
   readonly offers: readonly { readonly cluster: string; readonly network: Cidr }[];
   readonly client: Cidr | undefined;
 }
 
 /** The host's own network configuration. */
-export interface HostNetwork {
+export interface HostNetworkConfig {
   readonly addresses: readonly string[];
   /** The host's addresses on Docker's egress bridge, without link-local ones. */
   readonly egressGateways: readonly string[];
@@ -42,15 +42,15 @@ interface Viewpoint {
   };
 }
 
-export type Viewpoints = (ends: Ends, objectsOf: (source: PodSource) => Cluster) => Viewpoint;
+export type Viewpoints = (ends: PolicyEnds, objectsOf: (source: PodSource) => Cluster) => Viewpoint;
 
 interface HostFacts {
   readonly rows: readonly EndpointRow[];
   readonly directory: Pick<DirectoryView, "at">;
   /** The objects of this host's Kubernetes cluster. Undefined if the host has no Kubernetes agent. */
   readonly cluster: Objects | undefined;
-  readonly services: Services;
-  readonly network: HostNetwork;
+  readonly services: OfferedServices;
+  readonly network: HostNetworkConfig;
 }
 
 /**
@@ -95,7 +95,7 @@ function localDomains({ rows, cluster }: HostFacts): ReadonlyMap<string, PodSour
   return new Map(
     rows.flatMap((row) => {
       const domain = policyDomainOf(row, true);
-      return (domain === "mesh" ? withFloating(row) : judgedAddresses(row)).map((text) => [text, domain] as const);
+      return (domain === "mesh" ? withFloating(row) : policyAddresses(row)).map((text) => [text, domain] as const);
     }),
   );
 }

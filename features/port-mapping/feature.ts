@@ -12,7 +12,7 @@ import { listRoutes, mainTable, routeTo } from "../../host/netlink/route.ts";
 import { coalesced } from "../../host/serialize.ts";
 import type { ConnectionStatus } from "../../mesh/mesh-types.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
-import type { Way } from "./gateway.ts";
+import type { GatewayPath } from "./gateway.ts";
 import { createMapping, isPublicIpv4, type Mapping, mapBoth, removeMapping } from "./mapping.ts";
 
 /** The store keys of PCP's nonce and of the external port. Both are stored so that a restart gets the same mapping. */
@@ -24,7 +24,7 @@ const waitMsMax = 7_000;
 /** The conversations with the home router, and the way to it. */
 export interface PortMappingPlatform {
   /** Finds the IPv4 default gateway. @throws an error whose message tells the user the cause */
-  defaultWay(port: number): Promise<Way>;
+  defaultWay(port: number): Promise<GatewayPath>;
   readonly createMapping: typeof createMapping;
   readonly mapBoth: typeof mapBoth;
   readonly removeMapping: typeof removeMapping;
@@ -149,7 +149,7 @@ export class PortMapping implements Feature {
   }
 }
 
-async function defaultWay(port: number): Promise<Way> {
+async function defaultWay(port: number): Promise<GatewayPath> {
   const routes = await listRoutes({ family: "IPv4", table: mainTable, prefixLength: 0 });
   const gateway = routes.toSorted((a, b) => (a.metric ?? 0) - (b.metric ?? 0)).find((route) => route.gateway)?.gateway;
   const local = gateway && (await routeTo(gateway))?.source;

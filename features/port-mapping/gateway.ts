@@ -5,7 +5,7 @@ import type { Endpoint } from "../../base/address.ts";
 
 export type Transport = "TCP" | "UDP";
 
-export interface Way {
+export interface GatewayPath {
   /** `gateway` is the home router's IPv4 address, and `local` is this host's source address towards it. */
   readonly gateway: string;
   readonly local: string;
@@ -34,7 +34,7 @@ const timeoutMs = 2_000;
  * undefined after a timeout or a socket error.
  */
 export function ask(
-  { gateway, local }: Way,
+  { gateway, local }: GatewayPath,
   questions: readonly { readonly bytes: Buffer | string; readonly host: string; readonly port: number }[],
   isAnswer: (bytes: Buffer) => boolean,
 ): Promise<Buffer | undefined> {

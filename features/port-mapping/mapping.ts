@@ -5,12 +5,12 @@ import { type Endpoint, parseIpv4 } from "../../base/address.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { printable } from "../../base/printable.ts";
 import { publicIpv4 } from "../../base/public-address.ts";
-import type { Gateway, Way } from "./gateway.ts";
+import type { Gateway, GatewayPath } from "./gateway.ts";
 import { findNatPmp, findPcp } from "./pcp.ts";
 import { findUpnp } from "./upnp.ts";
 
 export interface Mapping {
-  readonly way: Way;
+  readonly way: GatewayPath;
   readonly gateway: Gateway;
   readonly external: Endpoint;
 }
@@ -26,7 +26,7 @@ export function isPublicIpv4(host: string): boolean {
  * Tries PCP, NAT-PMP and UPnP in this order. `nonce` identifies a PCP mapping.
  * @throws an error whose message tells the user the cause
  */
-export async function createMapping(way: Way, nonce: Uint8Array, wantedPort: number): Promise<Mapping> {
+export async function createMapping(way: GatewayPath, nonce: Uint8Array, wantedPort: number): Promise<Mapping> {
   let cause = "does not answer PCP, NAT-PMP or UPnP";
   for (const find of [findPcp, findNatPmp, findUpnp])
     try {
@@ -42,7 +42,7 @@ export async function createMapping(way: Way, nonce: Uint8Array, wantedPort: num
  * Creates or renews the TCP and UDP mappings of one external port. Tries random ports if `wantedPort` is refused.
  * @throws an error whose message completes the sentence "the gateway ..."
  */
-export async function mapBoth(way: Way, gateway: Gateway, wantedPort: number): Promise<Mapping> {
+export async function mapBoth(way: GatewayPath, gateway: Gateway, wantedPort: number): Promise<Mapping> {
   for (let tried = 0; tried < portsTriedMax; tried++) {
     const external = await gateway.map("TCP", tried === 0 ? wantedPort : randomInt(20_000, 30_000));
     if (!external) continue;
@@ -63,7 +63,7 @@ export async function mapBoth(way: Way, gateway: Gateway, wantedPort: number): P
  * Maps UDP at the external port that TCP got. Returns false if that port is unavailable or unsuitable.
  * @throws an error whose message completes the sentence "the gateway ..."
  */
-async function mapUdpBeside({ host, port }: Endpoint, way: Way, gateway: Gateway): Promise<boolean> {
+async function mapUdpBeside({ host, port }: Endpoint, way: GatewayPath, gateway: Gateway): Promise<boolean> {
   if (!isPublicIpv4(host) || port === 0)
     throw new Error(
       `reports ${host.slice(0, 40)}:${port}, which is not a public address: it may be behind another NAT`,

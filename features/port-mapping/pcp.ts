@@ -2,7 +2,7 @@
  * Clients of PCP (RFC 6887) and its predecessor NAT-PMP (RFC 6886), which share a UDP port. In both protocols a
  * response begins with version, opcode and result code.
  */
-import { ask, type Gateway, leaseSeconds, type Transport, type Way } from "./gateway.ts";
+import { ask, type Gateway, type GatewayPath, leaseSeconds, type Transport } from "./gateway.ts";
 
 const serverPort = 5351;
 const answerBit = 0x80;
@@ -11,7 +11,7 @@ const pcpHeaderBytes = 24;
 const pcpMapBytes = 60;
 const notAuthorized = 2;
 
-function exchange(way: Way, bytes: Buffer, matches = (_answer: Buffer) => true) {
+function exchange(way: GatewayPath, bytes: Buffer, matches = (_answer: Buffer) => true) {
   const opcode = bytes.readUInt8(1) | answerBit;
   const isAnswer = (answer: Buffer) => answer.length >= 4 && answer[1] === opcode && matches(answer);
   return ask(way, [{ bytes, host: way.gateway, port: serverPort }], isAnswer);
@@ -31,7 +31,7 @@ const ipv4At = (bytes: Buffer, offset: number) => bytes.subarray(offset, offset 
  * Returns a PCP client, or undefined if the gateway does not answer PCP. `nonce` has 12 bytes. The gateway lets only
  * requests with the same nonce change a mapping.
  */
-export async function findPcp(way: Way, nonce: Uint8Array): Promise<Gateway | undefined> {
+export async function findPcp(way: GatewayPath, nonce: Uint8Array): Promise<Gateway | undefined> {
   const announce = Buffer.alloc(pcpHeaderBytes);
   announce[0] = pcpVersion;
   announce.set([0xff, 0xff, ...way.local.split(".").map(Number)], 18);
@@ -52,7 +52,7 @@ export async function findPcp(way: Way, nonce: Uint8Array): Promise<Gateway | un
 }
 
 /** Returns a NAT-PMP client, or undefined if the gateway does not answer NAT-PMP. */
-export async function findNatPmp(way: Way): Promise<Gateway | undefined> {
+export async function findNatPmp(way: GatewayPath): Promise<Gateway | undefined> {
   const askAddress = () => exchange(way, Buffer.alloc(2));
   if ((await askAddress())?.[0] !== 0) return undefined;
   const mapPort = async (transport: Transport, externalPort: number, seconds: number) => {

@@ -4,7 +4,7 @@
  */
 import { type IncomingMessage, request } from "node:http";
 import { wholeText } from "../../base/streams.ts";
-import { ask, type Gateway, leaseSeconds, type Transport, type Way } from "./gateway.ts";
+import { ask, type Gateway, type GatewayPath, leaseSeconds, type Transport } from "./gateway.ts";
 
 const ssdp = { host: "239.255.255.250", port: 1900 };
 const answerBytesMax = 65_536;
@@ -16,7 +16,7 @@ const faults = { notAuthorized: 606, portTaken: 718, onlyPermanent: 725 };
  * Discovers the gateway by SSDP and returns a UPnP client, or undefined if the gateway does not answer.
  * @throws an error whose message completes the sentence "the gateway ..."
  */
-export async function findUpnp(way: Way): Promise<Gateway | undefined> {
+export async function findUpnp(way: GatewayPath): Promise<Gateway | undefined> {
   const device = "urn:schemas-upnp-org:device:InternetGatewayDevice:1";
   const bytes = `M-SEARCH * HTTP/1.1\r\nHOST: ${ssdp.host}:${ssdp.port}\r\nMAN: "ssdp:discover"\r\nMX: 1\r\nST: ${device}\r\n\r\n`;
   // The unicast search also opens this host's stateful firewall for the response to the multicast search.
@@ -47,7 +47,7 @@ async function externalAddress(call: Call): Promise<string> {
   return field((await call("GetExternalIPAddress", {})).text, "NewExternalIPAddress") ?? "";
 }
 
-function gatewayOf(way: Way, call: Call): Gateway {
+function gatewayOf(way: GatewayPath, call: Call): Gateway {
   const keyOf = (transport: Transport, port: number) => ({ remoteHost: "", externalPort: port, protocol: transport });
   const inside = { internalPort: way.port, internalClient: way.local, enabled: 1, portMappingDescription: "weave" };
   const isOurs = async (transport: Transport, port: number) => {
@@ -92,7 +92,7 @@ function field(xml: string, name: string): string | undefined {
   return new RegExp(`<(?:\\w{1,16}:)?${name}(?: [^<>]*)?>([^<]*)<`).exec(xml)?.[1]?.trim().replaceAll("&amp;", "&");
 }
 
-function urlOn({ gateway }: Way, text = "", base?: string): URL {
+function urlOn({ gateway }: GatewayPath, text = "", base?: string): URL {
   const url = URL.parse(text, base);
   if (url?.protocol !== "http:") throw new Error("sent an answer that is not valid");
   if (url.hostname !== gateway) throw new Error(`refers to another machine, ${url.hostname.slice(0, 64)}`);

@@ -6,7 +6,7 @@ import { testVariants } from "../../base/testing/variants.ts";
 import { type RecordEntry, recordPages } from "../containers/record-entry.ts";
 import { a, b, domain, MemoryMesh, rowOf } from "../containers/testing/memory-mesh.ts";
 import { NameIndex } from "../dns/name-index.ts";
-import { idOf, parsePorts, publishApprovals, returnRouteId } from "./ports.ts";
+import { parsePorts, publishApprovals, publishedPortId, returnRouteId } from "./ports.ts";
 import { type PublishDeps, Publisher } from "./publisher.ts";
 
 /** The host `a` publishes ports of `web`. */
@@ -95,6 +95,7 @@ testVariants("a port without an approval does not", forwards, { ...published, ap
 
 test("each service has an approval of its own", () => {
   const services = ["80/tcp", "80/udp", "81/tcp", "80-81/tcp", "80-82/tcp"].map((ports) => `weave/web/${ports}`);
-  const idFrom = (id: string) => idOf({ network: "weave", name: "web", ...parsePorts(id.slice("weave/web/".length)) });
+  const idFrom = (id: string) =>
+    publishedPortId({ network: "weave", name: "web", ...parsePorts(id.slice("weave/web/".length)) });
   expect(services.map(idFrom)).toEqual(services);
 });

@@ -10,7 +10,7 @@ import { nameFor } from "../containers/dns-name.ts";
 import type { NameIndex } from "../dns/name-index.ts";
 import type { FeatureContext } from "../feature.ts";
 import { numberOf } from "../networks/network.ts";
-import { addCommand, type Publication, type Service } from "./ports.ts";
+import { addCommand, type Publication, type PublishedService } from "./ports.ts";
 
 interface BindingDeps extends Pick<FeatureContext, "host"> {
   readonly directory: DirectoryView;
@@ -22,7 +22,7 @@ interface BindingDeps extends Pick<FeatureContext, "host"> {
 const namedHostsMax = 3;
 
 /** Whether the entry is a running container with the service's name, on the service's network. */
-export function hasName(entry: DirectoryEntry | undefined, service: Service, domain: string): boolean {
+export function hasServiceName(entry: DirectoryEntry | undefined, service: PublishedService, domain: string): boolean {
   if (entry?.kind !== "container" || entry.network !== numberOf(service.network)) return false;
   const wanted = nameFor(service.name, domain);
   return entry.names.some(({ name }) => name === wanted);
@@ -32,11 +32,12 @@ export function hasName(entry: DirectoryEntry | undefined, service: Service, dom
  * Returns the hosts that claim the service's name: those for which an admin approved it, or, without an approval, all
  * hosts that run a container with that name. Takes O(directory entries).
  */
-export function claimantsOf({ directory, names, domain }: BindingDeps, service: Service): readonly PeerKey[] {
+export function claimantsOf({ directory, names, domain }: BindingDeps, service: PublishedService): readonly PeerKey[] {
   const name = nameFor(service.name, domain);
   const records = names.seenFrom([numberOf(service.network)]).named(name) ?? [];
   const approved = records.filter((record) => record.level === "approved" && record.name === name);
-  const claims = approved.length > 0 ? approved : directory.all().filter((entry) => hasName(entry, service, domain));
+  const claims =
+    approved.length > 0 ? approved : directory.all().filter((entry) => hasServiceName(entry, service, domain));
   return [...new Set(claims.map(({ host }) => host))];
 }
 
@@ -45,7 +46,7 @@ export function claimantsOf({ directory, names, domain }: BindingDeps, service: 
  * command replaces, if there is one.
  * @throws PUBLISH_REFUSED unless exactly one host is possible
  */
-export function firstHostOf(deps: BindingDeps, service: Service, old: Publication | undefined): PeerKey {
+export function firstHostOf(deps: BindingDeps, service: PublishedService, old: Publication | undefined): PeerKey {
   const present = old?.boundTo ?? deps.directory.at(old?.target ?? "")?.host;
   if (present !== undefined) return present;
   const [first, ...others] = claimantsOf(deps, service);

@@ -10,7 +10,7 @@ import { Revision } from "../../base/input.ts";
 import type { Millis } from "../../base/time.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import { rowsOf } from "../feature.ts";
-import { type Ports, portsText } from "./ports.ts";
+import { type Ports, publishedPortsText } from "./ports.ts";
 import type { Publisher } from "./publisher.ts";
 import { type ReturnRoutesDeps, serves } from "./return-routes.ts";
 
@@ -23,7 +23,7 @@ const pauseMs = { least: 1_000, most: 30_000 };
 const batchMs = 250;
 
 interface Check {
-  /** The ports that were checked, each as `portsText` formats it. */
+  /** The ports that were checked, each as `publishedPortsText` formats it. */
   readonly ports: readonly string[];
   /** Those of `ports` at which no program listened. */
   readonly closed: readonly string[];
@@ -74,7 +74,7 @@ export class ClosedPorts {
   async #checkIfDue(row: EndpointRow, ports: readonly Ports[]): Promise<Check> {
     const now = this.#deps.clock.now();
     const last = this.#checks.get(row.hostInterface);
-    const checked = ports.map(portsText);
+    const checked = ports.map(publishedPortsText);
     const hasSamePorts = last !== undefined && isDeepStrictEqual(last.ports, checked);
     if (hasSamePorts && now < last.at + last.pauseMs) return last;
     const closed = await this.#closedAmong(row, ports);
@@ -94,7 +94,7 @@ export class ClosedPorts {
       if (listening === undefined) return [];
       const isOpen = ({ protocol, first, last }: Ports) =>
         listening[protocol].some((port) => first <= port && port <= last);
-      return [...new Set(ports.filter((range) => !isOpen(range)).map(portsText))];
+      return [...new Set(ports.filter((range) => !isOpen(range)).map(publishedPortsText))];
     } catch {
       ignoreError("ports-are-checked-again");
       return [];

@@ -5,12 +5,12 @@ import { familyOf, type Ip, isLoopback, prefixContains, publicIpv6 } from "../..
 import { IpSet } from "../../base/ip-set.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { bridgeOf, egressBridge } from "../../host/devices/network-devices.ts";
-import { type Arrival, isFromRuntimeBridge, networkAt } from "../decision/connection.ts";
+import { type Arrival, isFromRuntimeBridge, networkAtSide } from "../decision/connection.ts";
 import { factFields } from "../decision/interface-facts.ts";
 import { type Contribution, type Denial, denied, type Model, missingFacts } from "../decision/model.ts";
 import { hostSource, interfaceTowards, isAddressOf } from "../decision/routing.ts";
 import { HostFacts, type Snapshot } from "../decision/snapshot.ts";
-import { addCommand, PublicationSchema, portsText } from "./ports.ts";
+import { addCommand, PublicationSchema, publishedPortsText } from "./ports.ts";
 
 const { prefix, name, text, list } = factFields;
 
@@ -27,7 +27,7 @@ const PublishedPort = v.object({
 export type PublishFacts = Parsed<typeof PublishFacts>;
 const PublishFacts = v.object({
   ports: list(PublishedPort),
-  /** See `Clients` in forwarding-rules.ts. */
+  /** See `PortClients` in forwarding-rules.ts. */
   excluded: list(prefix),
   gatewayClients: list(v.object({ bridge: name, source: name })),
 });
@@ -102,7 +102,7 @@ function isPublic({ excluded }: PublishFacts, address: string): boolean {
 }
 
 const subjectOf = ({ hostPorts }: PublishedPort, { host }: Arrival) =>
-  `the published port ${portsText(hostPorts)} of ${host.name}`;
+  `the published port ${publishedPortsText(hostPorts)} of ${host.name}`;
 
 function withoutTarget(port: PublishedPort, arrival: Arrival): Denial {
   const { host } = arrival;
@@ -156,7 +156,7 @@ function refusalOf(snapshot: Snapshot, facts: PublishFacts, port: PublishedPort,
       return fromRuntimeBridge(egressBridge);
     case "container":
     case "mesh": {
-      const bridge = bridgeOf(networkAt(entry) ?? 0);
+      const bridge = bridgeOf(networkAtSide(entry) ?? 0);
       const isGatewayClient = facts.gatewayClients.some(
         (client) => client.bridge === bridge && IpSet.parse([client.source]).covers(source as Ip),
       );

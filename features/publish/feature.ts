@@ -7,7 +7,7 @@ import { rivalsWarning } from "./binding.ts";
 import { ClosedPorts } from "./closed-ports.ts";
 import type { PublishFacts } from "./decision.ts";
 import { publicationViews, publishHandlers } from "./handlers.ts";
-import { type Publication, portsText } from "./ports.ts";
+import { type Publication, publishedPortsText } from "./ports.ts";
 import { Publisher } from "./publisher.ts";
 import { ReturnRoutes, type ReturnRoutesDeps } from "./return-routes.ts";
 
@@ -29,7 +29,7 @@ export function publishFeature(deps: ReturnRoutesDeps): Feature & {
   const portWarnings = () =>
     [...publisher.problems()].flatMap(([publication, problem]) =>
       [problem, rivalsWarning(deps, publication)].flatMap((text) =>
-        text ? `the published port ${portsText(publication.hostPorts)} ${text}` : [],
+        text ? `the published port ${publishedPortsText(publication.hostPorts)} ${text}` : [],
       ),
     );
   return {
@@ -50,7 +50,7 @@ export function publishFeature(deps: ReturnRoutesDeps): Feature & {
       void closedPorts.controller.start();
     },
     statusLine: () =>
-      publisher.all.map(({ hostPorts, name }) => `${portsText(hostPorts)} to ${name}`).join(", ") || undefined,
+      publisher.all.map(({ hostPorts, name }) => `${publishedPortsText(hostPorts)} to ${name}`).join(", ") || undefined,
     warningKind: "networks",
     warnings: portWarnings,
   };

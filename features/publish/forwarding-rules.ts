@@ -22,7 +22,7 @@ import {
 import type { SecondaryUplink } from "../../host/underlay/secondary-uplinks.ts";
 import type { Ports, Publication } from "./ports.ts";
 
-export interface Clients {
+export interface PortClients {
   /** The IPv4 networks that containers' return routes leave out. Replies to clients there would bypass this host. */
   readonly excluded: readonly string[];
   /**
@@ -65,7 +65,7 @@ function publicMatches(family: IpFamily, excluded: readonly string[]) {
   };
 }
 
-function rulesOf(publication: Publication, family: IpFamily, { excluded, ofGateway, uplinks = [] }: Clients) {
+function rulesOf(publication: Publication, family: IpFamily, { excluded, ofGateway, uplinks = [] }: PortClients) {
   const { hostPorts, ports } = publication;
   const header = headerOf[family];
   const target = family === "IPv4" ? publication.target : publication.targetIpv6;
@@ -134,7 +134,7 @@ function rulesOf(publication: Publication, family: IpFamily, { excluded, ofGatew
   };
 }
 
-export function forwardingTable(all: readonly Publication[], clients: Clients): TableSpec {
+export function forwardingTable(all: readonly Publication[], clients: PortClients): TableSpec {
   const parts = all.flatMap((publication) => ipFamilies.map((family) => rulesOf(publication, family, clients)));
   const rulesFor = (part: keyof (typeof parts)[number]) => parts.flatMap((rules) => rules[part]);
   const chains = stageChains({
@@ -151,7 +151,10 @@ export function forwardingTable(all: readonly Publication[], clients: Clients): 
  * from the isolation of networks, because a container that uses this host as its gateway may be on another network than
  * the port's container.
  */
-export function publishedConnections(all: readonly Publication[], { excluded, ofGateway }: Clients): readonly Rule[] {
+export function publishedConnections(
+  all: readonly Publication[],
+  { excluded, ofGateway }: PortClients,
+): readonly Rule[] {
   if (ofGateway.length === 0) return [];
   return all.flatMap(({ target, hostPorts }) =>
     target === undefined

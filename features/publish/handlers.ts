@@ -9,13 +9,13 @@ import { numberOf } from "../networks/network.ts";
 import { firstHostOf, rivalsWarning } from "./binding.ts";
 import {
   approvalsAmong,
-  idOf,
   isIpv4,
-  overlap,
   type Publication,
+  type PublishedService,
   parsePorts,
-  portsText,
-  type Service,
+  portsOverlap,
+  publishedPortId,
+  publishedPortsText,
 } from "./ports.ts";
 import type { PublishDeps, Publisher } from "./publisher.ts";
 
@@ -55,8 +55,8 @@ function viewOf(
   return {
     name,
     network,
-    hostPorts: portsText(publication.hostPorts),
-    ports: portsText(publication.ports),
+    hostPorts: publishedPortsText(publication.hostPorts),
+    ports: publishedPortsText(publication.ports),
     masquerade,
     mayMove: boundTo === null,
     target,
@@ -79,7 +79,7 @@ function requestedHost(deps: PublishDeps, host: string | undefined, mayMove: boo
   throw apiError("PUBLISH_INVALID", "--host keeps the port on one host, and --may-move does not. Use only one of them");
 }
 
-function refusalOf(deps: PublishDeps, publisher: Publisher, wanted: Service & Pick<Publication, "hostPorts">) {
+function refusalOf(deps: PublishDeps, publisher: Publisher, wanted: PublishedService & Pick<Publication, "hostPorts">) {
   if (deps.isNode) return "a Kubernetes node publishes ports by a Service. Use a host outside the cluster";
   if (deps.ipam().mode === "routed") return "a routed mesh has no gateways. Run a proxy with docker run -p";
   if (!deps.mayUseNetwork(deps.self, numberOf(wanted.network)))
@@ -89,12 +89,13 @@ function refusalOf(deps: PublishDeps, publisher: Publisher, wanted: Service & Pi
 }
 
 export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: () => Promise<void>) {
-  const mayUse = ({ network }: Service) => deps.mayUseNetwork(deps.self, numberOf(network));
-  const publishedAt = (ports: Publication["ports"]) => publisher.all.find(({ hostPorts }) => overlap(hostPorts, ports));
+  const mayUse = ({ network }: PublishedService) => deps.mayUseNetwork(deps.self, numberOf(network));
+  const publishedAt = (ports: Publication["ports"]) =>
+    publisher.all.find(({ hostPorts }) => portsOverlap(hostPorts, ports));
 
   /** Writes an approval, or withdraws it if `value` is undefined. @throws NOT_AN_ADMIN, PUBLISH_UNKNOWN */
-  async function approve(host: PeerKey, service: Service, value: object | undefined) {
-    const key = { host, id: idOf(service) };
+  async function approve(host: PeerKey, service: PublishedService, value: object | undefined) {
+    const key = { host, id: publishedPortId(service) };
     if (value || publisher.approved.hasRecord(key)) return { changed: await publisher.approved.change(key, value) };
     throw apiError("PUBLISH_UNKNOWN", "that host has no such approval. weave publish ls lists the approvals");
   }
@@ -105,12 +106,14 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
    */
   async function change(ports: Publication["ports"], added?: Publication) {
     const old = publishedAt(ports);
-    if (old && portsText(old.hostPorts) !== portsText(ports)) throw takenBy(old);
+    if (old && publishedPortsText(old.hostPorts) !== publishedPortsText(ports)) throw takenBy(old);
     if (old && added && (old.name !== added.name || old.network !== added.network)) throw takenBy(old);
     const others = publisher.all.filter((publication) => publication !== old);
     let changed = publisher.replace(added ? [...others, { ...added, target: old?.target }] : others);
     for (const service of [old, added].filter((publication) => publication !== undefined)) {
-      const isNeeded = publisher.all.some((stored) => !stored.masquerade && idOf(stored) === idOf(service));
+      const isNeeded = publisher.all.some(
+        (stored) => !stored.masquerade && publishedPortId(stored) === publishedPortId(service),
+      );
       if (!deps.isAdmin(deps.self) || service.masquerade) continue;
       const approval = await approve(deps.self, service, isNeeded ? {} : undefined).catch(ignoring("PUBLISH_UNKNOWN"));
       if (approval?.changed) changed = true;
@@ -126,7 +129,7 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
         // Hide an ejected host's approvals. A new host may have the same name, and would seem to have these approvals,
         // although it never inherits them.
         return mayUse(approval) && state !== "ejected"
-          ? { ...approval, ports: portsText(approval.ports), host: name }
+          ? { ...approval, ports: publishedPortsText(approval.ports), host: name }
           : [];
       });
       return {
@@ -139,7 +142,7 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
       const added = { ...serviceOf(deps, request), masquerade: request.masquerade };
       const host = requestedHost(deps, request.host, request.mayMove);
       const reason = refusalOf(deps, publisher, added);
-      if (reason) throw apiError("PUBLISH_REFUSED", `cannot publish ${portsText(added.hostPorts)}: ${reason}`);
+      if (reason) throw apiError("PUBLISH_REFUSED", `cannot publish ${publishedPortsText(added.hostPorts)}: ${reason}`);
       // Refuse an unknown name: with a mistyped name, the port would go to whichever member later takes that name.
       const isUnknown = () => !request.mayBeAbsent && !publishedAt(added.hostPorts) && !publisher.knows(added);
       await waitWhile(deps, isUnknown);
@@ -176,7 +179,7 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
       if (!range) return answer;
       throw apiError(
         "PUBLISH_REFUSED",
-        `the approval of ${portsText(range.ports)} covers these ports. Withdraw it too`,
+        `the approval of ${publishedPortsText(range.ports)} covers these ports. Withdraw it too`,
       );
     },
   } satisfies Partial<Handlers>;
@@ -186,13 +189,13 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
  * Whether the host is a member that may not use the service's network. False for a host that is not a member: writing
  * its approval then fails with a more specific error.
  */
-function isConfinedFrom(deps: PublishDeps, host: PeerKey, { network }: Service): boolean {
+function isConfinedFrom(deps: PublishDeps, host: PeerKey, { network }: PublishedService): boolean {
   const isMember = deps.members().hosts.some(({ peer, state }) => peer === host && state !== "ejected");
   return isMember && !deps.mayUseNetwork(host, numberOf(network));
 }
 
 function takenBy({ hostPorts, name }: Publication): Error {
-  const ports = portsText(hostPorts);
+  const ports = publishedPortsText(hostPorts);
   return apiError(
     "PUBLISH_REFUSED",
     `this host publishes ${ports} for ${name}. To remove it, run weave publish rm ${ports}`,

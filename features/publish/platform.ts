@@ -2,7 +2,7 @@
 import { formatCidr } from "../../base/address.ts";
 import { familyOf, type IpFamily, ipOf } from "../../base/ip.ts";
 import { sandboxOf } from "../../host/containers/attachment.ts";
-import { type Destination, forgetByDestination } from "../../host/filter/tracked-connections.ts";
+import { forgetByDestination, type TrackedDestination } from "../../host/filter/tracked-connections.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { hasTable } from "../../host/nftables/listing.ts";
 import { type ListeningPorts, listeningPorts, listeningPortsIn } from "../../host/underlay/port-holder.ts";
@@ -27,7 +27,7 @@ export interface PublishPlatform {
   /** Returns the ports on which the container listens, or undefined if its network namespace is gone. */
   listeningPortsOf(row: EndpointRow): Promise<ListeningPorts | undefined>;
   /** Deletes the host's conntrack entries that `isMeant` selects. */
-  forgetFlows(isMeant: (flow: Destination) => boolean): Promise<void>;
+  forgetFlows(isMeant: (flow: TrackedDestination) => boolean): Promise<void>;
   /** Whether the network namespace at this path has the nftables table of the return routes. */
   hasReturnRoutes(netns: string): Promise<boolean>;
   /** Whether the interface in the network namespace at this path has an IPv6 address. */

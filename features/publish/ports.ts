@@ -21,13 +21,13 @@ const portMax = 65_534;
 export type Ports = Parsed<typeof PortsSchema>;
 
 /** A range of ports of all containers that have one name on one network. */
-export type Service = Pick<Publication, "network" | "name" | "ports">;
+export type PublishedService = Pick<Publication, "network" | "name" | "ports">;
 
 /**
  * An admin's permission for `host` to publish the service without masquerading, so that the container sees the clients'
  * addresses.
  */
-export type Approval = Service & { readonly host: PeerKey };
+export type PublishApproval = PublishedService & { readonly host: PeerKey };
 
 export type Publication = Readonly<v.InferOutput<typeof PublicationSchema>>;
 
@@ -54,31 +54,34 @@ export const PublicationSchema = v.object({
 });
 
 /**
- * Lets the host KEY publish the service NAME, which is formatted by `idOf`. The value has no content: its existence is
+ * Lets the host KEY publish the service NAME, which is formatted by `publishedPortId`. The value has no content: its existence is
  * the approval. Only admins can write it.
  */
 export const publishApprovals = new SharedValue({ name: "publish/KEY/NAME", restricts: "ports", schema: v.object({}) });
 
-export const portsText = ({ protocol, first, last }: Ports) => `${first}${last > first ? `-${last}` : ""}/${protocol}`;
-export const idOf = ({ network, name, ports }: Service) => `${network}/${name}/${portsText(ports)}`;
+export const publishedPortsText = ({ protocol, first, last }: Ports) =>
+  `${first}${last > first ? `-${last}` : ""}/${protocol}`;
+export const publishedPortId = ({ network, name, ports }: PublishedService) =>
+  `${network}/${name}/${publishedPortsText(ports)}`;
 /** Names a return route in a host's record. `gateway` is the publishing host's address in the route's IP family. */
-export const returnRouteId = (gateway: string, ports: Ports) => `${gateway} ${portsText(ports)}`;
+export const returnRouteId = (gateway: string, ports: Ports) => `${gateway} ${publishedPortsText(ports)}`;
 /** Extracts the ports from an id that `returnRouteId` has made. */
 export const portsOfReturnRoute = (id: string) => readPorts(id.slice(id.indexOf(" ") + 1))?.ports;
-export const overlap = (a: Ports, b: Ports) => a.protocol === b.protocol && a.first <= b.last && b.first <= a.last;
+export const portsOverlap = (a: Ports, b: Ports) => a.protocol === b.protocol && a.first <= b.last && b.first <= a.last;
 /** Whether both services have the same network and name, and the ports of `part` are within those of `whole`. */
-export const covers = (whole: Service, part: Service) =>
-  idOf({ ...whole, ports: part.ports }) === idOf(part) &&
+export const coversService = (whole: PublishedService, part: PublishedService) =>
+  publishedPortId({ ...whole, ports: part.ports }) === publishedPortId(part) &&
   whole.ports.protocol === part.ports.protocol &&
   whole.ports.first <= part.ports.first &&
   part.ports.last <= whole.ports.last;
 
 /** The option that names the service's network in a command, with a space before it. Empty for the default network. */
-export const networkOption = ({ network }: Service) => (network === defaultNetworkName ? "" : ` --network ${network}`);
+export const networkOption = ({ network }: PublishedService) =>
+  network === defaultNetworkName ? "" : ` --network ${network}`;
 
 /** Formats a port mapping in the notation that `parsePorts` reads, such as `25/tcp` or `2222:22/tcp`. */
 export function mappingText({ hostPorts, ports }: Pick<Publication, "hostPorts" | "ports">): string {
-  return `${hostPorts.first === ports.first ? "" : `${hostPorts.first}:`}${portsText(ports)}`;
+  return `${hostPorts.first === ports.first ? "" : `${hostPorts.first}:`}${publishedPortsText(ports)}`;
 }
 
 /** The command that adds the publication, without the options that choose its host. */
@@ -87,7 +90,7 @@ export function addCommand(publication: Publication): string {
   return `weave publish add ${name} ${mappingText(publication)}${networkOption(publication)}${masquerade ? " --masquerade" : ""}`;
 }
 
-export function approvalsAmong(values: ReturnType<typeof publishApprovals.on>): readonly Approval[] {
+export function approvalsAmong(values: ReturnType<typeof publishApprovals.on>): readonly PublishApproval[] {
   return values.all().flatMap(([{ host, id }]) => {
     const [network = "", name = "", ...rest] = id.split("/");
     const ports = readPorts(rest.join("/"))?.ports;

@@ -6,7 +6,7 @@ import { type RecordEntry, recordPages } from "../containers/record-entry.ts";
 import { a, b, domain, MemoryMesh, rowOf } from "../containers/testing/memory-mesh.ts";
 import { NameIndex } from "../dns/name-index.ts";
 import { numberOf } from "../networks/network.ts";
-import { covers, parsePorts } from "./ports.ts";
+import { coversService, parsePorts } from "./ports.ts";
 import { type PublishDeps, Publisher } from "./publisher.ts";
 import { serves } from "./return-routes.ts";
 
@@ -77,7 +77,7 @@ test("an approval is for one name on one network, at the publishing host and at 
   const services = ["weave", "back", "back2"].flatMap((network) => names.map((name) => ({ ...web, network, name })));
   const containerOf = ({ network, name }: typeof web) => rowOf(name, "10.40.0.1", { network: numberOf(network) });
   for (const approved of services) {
-    expect(services.filter((one) => covers(approved, one))).toEqual([approved]);
+    expect(services.filter((one) => coversService(approved, one))).toEqual([approved]);
     expect(services.filter((one) => serves(containerOf(one), approved, domain))).toEqual([approved]);
   }
 });

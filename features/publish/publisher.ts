@@ -11,7 +11,7 @@ import type { Prefix } from "../../base/ip.ts";
 import { isSameJson, jsonIn } from "../../base/json/values.ts";
 import { nonPublicIpv4 } from "../../base/public-address.ts";
 import { bridgeOf, defaultNetwork } from "../../host/devices/network-devices.ts";
-import type { Destination } from "../../host/filter/tracked-connections.ts";
+import type { TrackedDestination } from "../../host/filter/tracked-connections.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import type { ListeningPorts } from "../../host/underlay/port-holder.ts";
 import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
@@ -25,29 +25,29 @@ import type { Networks } from "../networks/host-networks.ts";
 import { defaultNetworkName, numberOf } from "../networks/network.ts";
 import { validItems } from "../shared-value.ts";
 import { approvalsIn, routeApprovals, useApprovals } from "../subnet-routes/approval.ts";
-import { isDefault } from "../subnet-routes/destinations.ts";
-import { hasName, hostNameOf } from "./binding.ts";
+import { isDefaultRoute } from "../subnet-routes/destinations.ts";
+import { hasServiceName, hostNameOf } from "./binding.ts";
 import type { PublishFacts } from "./decision.ts";
-import { type Clients, forwardingTable, publishedConnections, publishTable } from "./forwarding-rules.ts";
+import { forwardingTable, type PortClients, publishedConnections, publishTable } from "./forwarding-rules.ts";
 import { ipv6Beside, ipv6NextHops } from "./ipv6.ts";
 import type { PublishPlatform } from "./platform.ts";
 import {
-  type Approval,
   addCommand,
   approvalsAmong,
-  covers,
+  coversService,
   isIpv4,
   networkOption,
   type Ports,
   type Publication,
   PublicationSchema,
-  portsText,
+  type PublishApproval,
+  type PublishedService,
   protocolNumbers,
   publishApprovals,
+  publishedPortsText,
   returnRouteId,
-  type Service,
 } from "./ports.ts";
-import type { Target } from "./reply-routing.ts";
+import type { PublishTarget } from "./reply-routing.ts";
 import { PublishedUplinks } from "./uplinks.ts";
 
 export interface PublishDeps extends FeatureContext {
@@ -69,7 +69,7 @@ const bridgesOf = (all: readonly Publication[]) => ({
   IPv6: all.filter(({ targetIpv6 }) => targetIpv6 !== undefined).map(bridgeFor),
 });
 /** Lists the addresses to which the publications lead, each once and in a stable order. */
-function targetsOf(all: readonly Publication[]): readonly Target[] {
+function targetsOf(all: readonly Publication[]): readonly PublishTarget[] {
   const bridges = new Map<string, string>();
   for (const publication of all)
     for (const address of [publication.target, publication.targetIpv6])
@@ -94,7 +94,7 @@ const orderOf = ({ hostPorts }: Publication) => 2 * hostPorts.first + (hostPorts
  */
 export function notClients({ values, settings }: PublishDeps): readonly string[] {
   const routes = approvalsIn(values, routeApprovals).map(({ network }) => network);
-  return [...nonPublicIpv4, settings().range, ...routes.filter((network) => !isDefault(network))].map(formatCidr);
+  return [...nonPublicIpv4, settings().range, ...routes.filter((network) => !isDefaultRoute(network))].map(formatCidr);
 }
 
 /** Returns the inputs on which the result of `notClients` depends. */
@@ -126,7 +126,7 @@ export class Publisher {
   /** The publications for which all steps of `#apply` have succeeded. Undefined until this router has done them. */
   #applied: readonly Publication[] | undefined;
   /** The plan of the forwarding rules that the kernel has. */
-  #forwarded: Clients & { readonly all: readonly Publication[] } = { all: [], excluded: [], ofGateway: [] };
+  #forwarded: PortClients & { readonly all: readonly Publication[] } = { all: [], excluded: [], ofGateway: [] };
   /**
    * The publications whose flows conntrack may still translate. Besides the present ones, these are former targets on
    * which TCP connections may finish, and those of a run that failed halfway.
@@ -279,7 +279,7 @@ export class Publisher {
     const udp = this.all.filter(({ ports }) => ports.protocol === "udp");
     if (ended.length + udp.length === 0) return;
     const own = await this.#deps.platform.ownAddresses();
-    const isFor = ({ hostPorts: ports }: Publication, { protocol, port = 0 }: Destination) =>
+    const isFor = ({ hostPorts: ports }: Publication, { protocol, port = 0 }: TrackedDestination) =>
       protocol === protocolNumbers[ports.protocol] && ports.first <= port && port <= ports.last;
     await this.#deps.platform.forgetFlows((flow) => {
       const meant =
@@ -308,8 +308,8 @@ export class Publisher {
     const closed = this.#deps.directory.at(publication.target ?? "")?.closedPorts;
     if (closed === undefined) return undefined;
     const services = [publication, ...this.approvalsOf(this.#deps.self, publication)];
-    if (!services.some(({ ports }) => closed.includes(portsText(ports)))) return undefined;
-    return `waits for a program in ${publication.name} to listen on ${portsText(publication.ports)}, at an address other than localhost`;
+    if (!services.some(({ ports }) => closed.includes(publishedPortsText(ports)))) return undefined;
+    return `waits for a program in ${publication.name} to listen on ${publishedPortsText(publication.ports)}, at an address other than localhost`;
   }
 
   /** Returns why the port refuses IPv6 clients. Returns undefined if it serves them, or if it has no container. */
@@ -328,7 +328,7 @@ export class Publisher {
    * Returns the approvals from which this host's containers get return routes. They include this host's own
    * publications, which need no admin's approval, because the host has root access to its containers anyway.
    */
-  granted(): readonly Approval[] {
+  granted(): readonly PublishApproval[] {
     const own = this.all
       .filter((publication) => !this.#isApproved(publication))
       .map((publication) => ({ ...publication, host: this.#deps.self }));
@@ -336,14 +336,16 @@ export class Publisher {
   }
 
   /** The approvals that let `host` publish the service. */
-  approvalsOf(host: PeerKey, service: Service): readonly Approval[] {
-    return approvalsAmong(this.approved).filter((approval) => approval.host === host && covers(approval, service));
+  approvalsOf(host: PeerKey, service: PublishedService): readonly PublishApproval[] {
+    return approvalsAmong(this.approved).filter(
+      (approval) => approval.host === host && coversService(approval, service),
+    );
   }
 
   /** Whether any host lists a container with the service's name on its network. Takes O(directory entries). */
-  knows(service: Service): boolean {
+  knows(service: PublishedService): boolean {
     const { directory, domain } = this.#deps;
-    return directory.all().some((entry) => hasName(entry, service, domain));
+    return directory.all().some((entry) => hasServiceName(entry, service, domain));
   }
 
   /** Whether a suitable container exists, but its host has not reported the container's return route yet. */
@@ -360,14 +362,16 @@ export class Publisher {
     // First report a local server that the port hides, because the rules capture the port even without a container.
     const used = this.usedAmong(hostPorts, listening);
     if (used)
-      return `hides another server: ${used}. To reach that server, run weave publish rm ${portsText(hostPorts)}`;
+      return `hides another server: ${used}. To reach that server, run weave publish rm ${publishedPortsText(hostPorts)}`;
     // On the default network, do not suggest `weave expose`: the host takes its address by itself, and that command
     // would open all of its ports.
     if (!own && network === defaultNetworkName)
       return "waits until this host has its address on the mesh. If this persists, a warning of weave status says why";
     if (!own) return `waits for an address of this host on ${network}. Run weave expose --network ${network}`;
     if (boundTo !== self && !this.#isApproved(publication) && this.#replicasOf(publication).length === 0)
-      return waitsFor(`weave publish approve ${own.hostName} ${name} ${portsText(ports)}${networkOption(publication)}`);
+      return waitsFor(
+        `weave publish approve ${own.hostName} ${name} ${publishedPortsText(ports)}${networkOption(publication)}`,
+      );
     if (this.awaitsReturnRoute(publication)) {
       const host = directory.at(this.#replicasOf(publication)[0] ?? "")?.hostName;
       return `waits until ${name} can answer through this host. If this persists, run weave status on ${host}`;
@@ -413,7 +417,7 @@ export class Publisher {
   }
 
   #hostsOfDefault(kind: typeof routeApprovals | typeof useApprovals): readonly PeerKey[] {
-    return approvalsIn(this.#deps.values, kind).flatMap(({ host, network }) => (isDefault(network) ? host : []));
+    return approvalsIn(this.#deps.values, kind).flatMap(({ host, network }) => (isDefaultRoute(network) ? host : []));
   }
 
   #isApproved(publication: Publication): boolean {
@@ -440,7 +444,7 @@ export class Publisher {
   }
 
   /** This host's IPv4 address on the service's network. */
-  #ownAddressFor({ network }: Service): string | undefined {
+  #ownAddressFor({ network }: PublishedService): string | undefined {
     return hostEntryIn(this.#deps.directory, this.#deps.self, numberOf(network))?.addresses[0];
   }
 
@@ -463,7 +467,7 @@ export class Publisher {
    * Returns which clients the forwarding rules serve, including the containers that use this host as their gateway. On
    * an exit gateway these are all containers of the default network. On any other host they are at most its own.
    */
-  #clients(): Clients {
+  #clients(): PortClients {
     const { ingress, table, settings } = this.#deps;
     const { isExit, bridges } = ingress.gatewayFor.get();
     const own = table.all().flatMap(({ network, addresses }) => {
@@ -488,7 +492,7 @@ export class Publisher {
     const replicas =
       publication.boundTo === null
         ? (names.seenFrom([network]).named(name) ?? [])
-        : healthiest(directory.of(publication.boundTo).filter((entry) => hasName(entry, publication, domain)));
+        : healthiest(directory.of(publication.boundTo).filter((entry) => hasServiceName(entry, publication, domain)));
     const addresses = replicas.flatMap((replica) => replica.addresses.find(isIpv4) ?? []);
     return addresses.filter((target) => this.#mayGet({ ...publication, target })).toSorted();
   }
@@ -500,7 +504,10 @@ export class Publisher {
   #mayGet(publication: Publication): boolean {
     const { directory, domain, self } = this.#deps;
     const entry = directory.at(publication.target ?? "");
-    if (!hasName(entry, publication, domain) || (publication.boundTo !== null && entry?.host !== publication.boundTo))
+    if (
+      !hasServiceName(entry, publication, domain) ||
+      (publication.boundTo !== null && entry?.host !== publication.boundTo)
+    )
       return false;
     return entry?.host === self || this.#isApproved(publication);
   }

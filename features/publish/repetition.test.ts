@@ -6,7 +6,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { Revision, Variable } from "../../base/input.ts";
-import type { Destination } from "../../host/filter/tracked-connections.ts";
+import type { TrackedDestination } from "../../host/filter/tracked-connections.ts";
 import type { KernelState } from "../../host/kernel/state.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import { Namespaces } from "../containers/namespaces.ts";
@@ -28,7 +28,7 @@ class Machine {
   /** The keys of `states` whose writes fail. */
   readonly refused = new Set<string>();
   readonly changes = new Revision();
-  flows: readonly Destination[] = [];
+  flows: readonly TrackedDestination[] = [];
   localNetworks: readonly string[] = [];
   containerWrites = 0;
 

@@ -29,13 +29,13 @@ const markMask = 0xffff_ff00;
 const metricIn = (family: IpFamily) => (family === "IPv4" ? undefined : ipv6Metric);
 
 /** An address of a container to which a published port leads. */
-export interface Target {
+export interface PublishTarget {
   readonly address: string;
   readonly bridge: string;
 }
 
 /** Returns the kernel state for at most `secondaryUplinksMax` uplinks of each family. Without uplinks, it removes all. */
-export function replyRoutingState(uplinks: readonly SecondaryUplink[], all: readonly Target[]): KernelState {
+export function replyRoutingState(uplinks: readonly SecondaryUplink[], all: readonly PublishTarget[]): KernelState {
   const parts = ipFamilies.flatMap((family) => {
     const targets = all.filter(({ address }) => familyOf(address) === family);
     const own = targets.length > 0 ? uplinks.filter((uplink) => uplink.family === family) : [];
@@ -62,7 +62,7 @@ export function replyRoutingState(uplinks: readonly SecondaryUplink[], all: read
  * Routes the host's own connections to its published ports. Their source is the address that they called, so the
  * administrator's rule for that address would send them out of the uplink.
  */
-function ownCallsOf(uplinks: readonly SecondaryUplink[], all: readonly Target[]) {
+function ownCallsOf(uplinks: readonly SecondaryUplink[], all: readonly PublishTarget[]) {
   const table = targetsTable;
   const targets = all.filter(({ address }) => uplinks.some(({ family }) => family === familyOf(address)));
   return {
@@ -78,7 +78,11 @@ function ownCallsOf(uplinks: readonly SecondaryUplink[], all: readonly Target[])
   };
 }
 
-function partOf({ family, device, addresses, routes }: SecondaryUplink, slot: number, targets: readonly Target[]) {
+function partOf(
+  { family, device, addresses, routes }: SecondaryUplink,
+  slot: number,
+  targets: readonly PublishTarget[],
+) {
   const header = headerOf[family];
   const table = tables[slot] as number;
   const isToTarget = match(

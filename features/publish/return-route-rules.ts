@@ -11,7 +11,7 @@ import { chainsFrom, type KernelState, routingNumbers } from "../../host/kernel/
 import { addToMark, assign, drop, masquerade, match, type Rule } from "../../host/nftables/rules.ts";
 import { hasPorts, headerOf } from "./forwarding-rules.ts";
 import { ipv6Metric } from "./ipv6.ts";
-import { overlap, type Ports, protocolNumbers } from "./ports.ts";
+import { type Ports, portsOverlap, protocolNumbers } from "./ports.ts";
 
 /** Ports at one address of a container, and a host that may publish them. */
 export interface ReturnRoute {
@@ -56,7 +56,9 @@ const distinct = <Value>(all: readonly Value[]) => [
  * that host fails or loses its approval. Otherwise another host could steal the flow with a forged packet.
  */
 function isUnclaimed({ ports, gateway }: ReturnRoute, all: readonly ReturnRoute[]): Rule {
-  const owners = all.filter((rival) => rival.gateway !== gateway && overlap(rival.ports, ports) && !rival.hasFailed);
+  const owners = all.filter(
+    (rival) => rival.gateway !== gateway && portsOverlap(rival.ports, ports) && !rival.hasFailed,
+  );
   const marks =
     ports.protocol === "tcp"
       ? [match("ct mark", "==", 0)]

@@ -14,8 +14,8 @@ import { nameFor } from "../containers/dns-name.ts";
 import { addressesOn, type EndpointRow } from "../containers/endpoint-row.ts";
 import type { HostRecord } from "../containers/host-record.ts";
 import {
+  containerInterfaceOf,
   type Entered,
-  interfaceOf,
   type NamespaceOwner,
   type Namespaces,
   type WriteResult,
@@ -24,12 +24,12 @@ import { rowsOf } from "../feature.ts";
 import { numberOf } from "../networks/network.ts";
 import { GatewayHealth } from "./gateway-health.ts";
 import { ipv6Beside } from "./ipv6.ts";
-import { type Approval, returnRouteId, type Service } from "./ports.ts";
+import { type PublishApproval, type PublishedService, returnRouteId } from "./ports.ts";
 import { hostEntryIn, notClients, notClientsInputs, type PublishDeps, type Publisher } from "./publisher.ts";
 import { type ReturnRoute, returnRoutesState } from "./return-route-rules.ts";
 
 /** Whether the container has the service's name on the service's network. */
-export function serves({ network, names }: EndpointRow, service: Service, domain: string): boolean {
+export function serves({ network, names }: EndpointRow, service: PublishedService, domain: string): boolean {
   return numberOf(service.network) === network && names.some(({ name }) => name === nameFor(service.name, domain));
 }
 
@@ -37,7 +37,7 @@ export function serves({ network, names }: EndpointRow, service: Service, domain
  * Returns the hosts that may publish UDP ports of one container, or none if there is only one. Only these hosts need
  * health checks, because only UDP flows can move to another publishing host.
  */
-function alternativesAmong(approvals: readonly Approval[]): readonly PeerKey[] {
+function alternativesAmong(approvals: readonly PublishApproval[]): readonly PeerKey[] {
   const hosts = new Set(approvals.flatMap(({ host, ports }) => (ports.protocol === "udp" ? host : [])));
   return hosts.size > 1 ? [...hosts] : [];
 }
@@ -79,7 +79,7 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
   readonly #health: GatewayHealth;
   readonly #plansChanged: () => Promise<unknown>;
   /** The approvals as `#refresh` last read them. Undefined until `#refresh` has succeeded. */
-  #approvals: readonly Approval[] | undefined;
+  #approvals: readonly PublishApproval[] | undefined;
   #isAssuming = false;
   /** The networks that return routes leave out. Undefined while no container of this host is published. */
   #exclusions: Awaited<ReturnType<typeof exclusionsOf>> | undefined;
@@ -195,7 +195,7 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
     if (plan === undefined) return (await platform.hasReturnRoutes(entered.netns)) ? [returnRoutesState([])] : [];
     const lacking = new Map<string, string>();
     for (const port of plan.keys()) {
-      const { name } = interfaceOf(entered, port);
+      const { name } = containerInterfaceOf(entered, port);
       if (!(await platform.hasIpv6Address(name, entered.netns))) lacking.set(port, name);
     }
     this.#withoutIpv6.set(plan, lacking);
@@ -203,7 +203,7 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
     // clients.
     return [false, true].map((isIpv4Only) => {
       const inside = [...plan].flatMap(([port, routes]) => {
-        const { name, mtu } = interfaceOf(entered, port);
+        const { name, mtu } = containerInterfaceOf(entered, port);
         return (isIpv4Only || lacking.has(port) ? withoutIpv6(routes) : routes).map((route) => ({
           ...route,
           name,
@@ -254,7 +254,7 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
     this.#deps.record.annotate(port, { returnRoutes: this.#inForce.get(port) });
   }
 
-  #approvalsOf(row: EndpointRow): readonly Approval[] {
+  #approvalsOf(row: EndpointRow): readonly PublishApproval[] {
     return (this.#approvals ?? []).filter((approval) => serves(row, approval, this.#deps.domain));
   }
 

@@ -4,7 +4,7 @@ import { isSameJson } from "../../base/json/values.ts";
 import type { Kernel, KernelState } from "../../host/kernel/state.ts";
 import type { SecondaryUplink, SecondaryUplinks } from "../../host/underlay/secondary-uplinks.ts";
 import type { PublishPlatform } from "./platform.ts";
-import { replyRoutingState, secondaryUplinksMax, type Target } from "./reply-routing.ts";
+import { type PublishTarget, replyRoutingState, secondaryUplinksMax } from "./reply-routing.ts";
 
 const owner = "uplinks of published ports";
 
@@ -49,7 +49,7 @@ export class PublishedUplinks {
    * Updates the kernel. The uplinks are read again only if `revision`, that of the host's network, has changed.
    * @throws HOST_NETLINK_REFUSED, HOST_NFTABLES_REFUSED
    */
-  async update(targets: readonly Target[], revision: number): Promise<void> {
+  async update(targets: readonly PublishTarget[], revision: number): Promise<void> {
     const all = targets.length === 0 ? [] : await this.#uplinksAt(revision);
     const usable = all.flatMap(({ uplinks }) => uplinks.slice(0, secondaryUplinksMax));
     const state = replyRoutingState(usable, targets);

@@ -4,13 +4,13 @@ import { expect, test } from "vitest";
 import { type Cidr, cidrContains, parseCidr, parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { DurableWrite } from "../../base/machine.ts";
-import { type Allocation, addressesPerHostMax, keyOf, retentionMs, ServiceAddresses } from "./addresses.ts";
+import { type Allocation, retentionMs, ServiceAddresses, serviceAddressesPerHostMax, serviceKey } from "./addresses.ts";
 
 const block = parseCidr("247.67.0.0/16") as Cidr;
 const [honest, hostile] = ["honest", "hostile"] as unknown as [PeerKey, PeerKey];
 const isNeverHeld = () => false;
 const service = (name: string, host = honest, network = 0) => ({ network, name, hosts: [host] });
-const addressOf = ({ all }: ServiceAddresses, name: string) => all.get(keyOf({ network: 0, name }))?.address;
+const addressOf = ({ all }: ServiceAddresses, name: string) => all.get(serviceKey({ network: 0, name }))?.address;
 
 class Store {
   readonly values = new Map<string, Uint8Array>();
@@ -53,7 +53,7 @@ test("in a crowded range, addresses are unique, and stay while they are declared
         const taken = Array.from(addresses.all.values(), ({ address }) => address);
         expect(new Set(taken).size).toBe(taken.length);
         for (const address of taken) expect(address).toMatch(/^247\.67\.0\.[1-6]$/);
-        expect([...refusals.keys()]).toEqual(services.map(keyOf).filter((key) => !addresses.all.has(key)));
+        expect([...refusals.keys()]).toEqual(services.map(serviceKey).filter((key) => !addresses.all.has(key)));
         if (refusals.size > 0) expect(taken).toHaveLength(6);
         expect(store.values.size).toBe(taken.length);
       }
@@ -75,14 +75,14 @@ test("a host that churns names displaces only its own retired services that no c
   const addresses = new ServiceAddresses(store, block);
   const isHeld = ({ name }: Allocation) => name === "held";
   const many = (round: number) =>
-    Array.from({ length: addressesPerHostMax }, (_, at) => service(`churn-${round}-${at}`, hostile));
+    Array.from({ length: serviceAddressesPerHostMax }, (_, at) => service(`churn-${round}-${at}`, hostile));
   addresses.update([service("retired"), service("held", hostile)], 0, isHeld);
   const kept = ["retired", "held"].map((name) => addressOf(addresses, name));
   for (const round of [1, 2, 3]) {
     const refusals = addresses.update([...many(round), service(`new-${round}`)], round, isHeld);
     expect([...refusals.values()]).toEqual([expect.stringContaining("has used up its 512 service addresses")]);
     expect(addressOf(addresses, `new-${round}`)).toBeDefined();
-    expect(store.values.size).toBe(addressesPerHostMax + 1 + round);
+    expect(store.values.size).toBe(serviceAddressesPerHostMax + 1 + round);
   }
   expect(["retired", "held"].map((name) => addressOf(addresses, name))).toEqual(kept);
   // The hostile host cannot deny a service its address by running a replica of it.

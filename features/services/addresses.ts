@@ -35,7 +35,7 @@ export interface Allocation extends ServiceName {
 }
 
 /** The maximum number of addresses that the services of one host can occupy, including retired services. */
-export const addressesPerHostMax = 512;
+export const serviceAddressesPerHostMax = 512;
 /** The minimum time for which a retired service keeps its address, unless its host needs the quota. */
 export const retentionMs = 7 * 24 * 3_600_000;
 
@@ -48,12 +48,12 @@ const AllocationSchema = v.object({
   retiredAt: v.optional(v.number()),
 });
 
-export const keyOf = ({ network, name }: ServiceName): string => `${network}/${name}`;
+export const serviceKey = ({ network, name }: ServiceName): string => `${network}/${name}`;
 
 export class ServiceAddresses {
   readonly #store: FeatureContext["store"];
   readonly #block: Cidr;
-  /** The allocations as they are in the store, by `keyOf`. */
+  /** The allocations as they are in the store, by `serviceKey`. */
   #all = new Map<string, Allocation>();
   /** The keys of stored allocations that are unreadable, or outside the block since the block was changed. */
   #invalid: string[] = [];
@@ -63,19 +63,19 @@ export class ServiceAddresses {
     this.#block = block;
     for (const key of store.keys(keyPrefix)) {
       const { success, output } = v.safeParse(AllocationSchema, jsonIn(store.get(key)));
-      if (success && cidrContains(block, parseIpv4(output.address) ?? -1)) this.#all.set(keyOf(output), output);
+      if (success && cidrContains(block, parseIpv4(output.address) ?? -1)) this.#all.set(serviceKey(output), output);
       else this.#invalid.push(key.slice(keyPrefix.length));
     }
   }
 
-  /** The allocations by `keyOf`. */
+  /** The allocations by `serviceKey`. */
   get all(): ReadonlyMap<string, Allocation> {
     return this.#all;
   }
 
   /**
    * Gives each declared service an address, retires the other services, and frees the addresses that have expired.
-   * Returns the reason for each service that gets no address, by `keyOf`. O(services).
+   * Returns the reason for each service that gets no address, by `serviceKey`. O(services).
    * @param isHeld whether a running client may still use the address, which then stays allocated
    * @throws STORE_FULL, in which case nothing has changed
    */
@@ -84,7 +84,7 @@ export class ServiceAddresses {
     unixMs: number,
     isHeld: (allocation: Allocation) => boolean,
   ): ReadonlyMap<string, string> {
-    const declaredKeys = new Set(declared.map(keyOf));
+    const declaredKeys = new Set(declared.map(serviceKey));
     const pool = new Pool(this.#block, isHeld);
     for (const [key, allocation] of this.#all) {
       const retiredAt = declaredKeys.has(key) ? undefined : (allocation.retiredAt ?? unixMs);
@@ -93,10 +93,10 @@ export class ServiceAddresses {
     }
     const refusals = new Map<string, string>();
     // Sort the new services, so that hosts which learn of colliding names together resolve the collision alike.
-    const added = declared.filter((service) => !pool.all.has(keyOf(service)));
-    for (const service of added.toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1))) {
+    const added = declared.filter((service) => !pool.all.has(serviceKey(service)));
+    for (const service of added.toSorted((a, b) => (serviceKey(a) < serviceKey(b) ? -1 : 1))) {
       const refusal = pool.allocate(service);
-      if (refusal !== undefined) refusals.set(keyOf(service), refusal);
+      if (refusal !== undefined) refusals.set(serviceKey(service), refusal);
     }
     this.#save(pool.all);
     return refusals;
@@ -131,7 +131,7 @@ class Pool {
   }
 
   add(allocation: Allocation): void {
-    this.all.set(keyOf(allocation), allocation);
+    this.all.set(serviceKey(allocation), allocation);
     this.#taken.add(allocation.address);
     this.#of(allocation.host).add(allocation);
   }
@@ -139,16 +139,16 @@ class Pool {
   /** Gives the service an address, or returns why it cannot have one. */
   allocate({ network, name, hosts }: Declared): string | undefined {
     const host =
-      hosts.find((candidate) => this.#of(candidate).size < addressesPerHostMax) ??
+      hosts.find((candidate) => this.#of(candidate).size < serviceAddressesPerHostMax) ??
       hosts.find((candidate) => this.#evictOldestOf(candidate));
     if (host === undefined)
-      return `its host has used up its ${addressesPerHostMax} service addresses. Remove services there, and restart the containers here that have used them`;
+      return `its host has used up its ${serviceAddressesPerHostMax} service addresses. Remove services there, and restart the containers here that have used them`;
     // The block's first and last address stay free, because some programs refuse them.
     const size = cidrSize(this.#block.prefixLength) - 2;
     if (this.#taken.size >= size)
       return `the range ${formatCidr(this.#block)} is full. Choose a larger range with weave set --service-range CIDR`;
     const addressAt = (offset: number) => formatIpv4(this.#block.address + 1 + (offset % size));
-    let offset = Number.parseInt(recordTag(keyOf({ network, name })), 16);
+    let offset = Number.parseInt(recordTag(serviceKey({ network, name })), 16);
     while (this.#taken.has(addressAt(offset))) offset++;
     this.add({ network, name, host, address: addressAt(offset) });
     return undefined;
@@ -164,7 +164,7 @@ class Pool {
       this.#exhausted.add(host);
       return false;
     }
-    this.all.delete(keyOf(oldest));
+    this.all.delete(serviceKey(oldest));
     this.#taken.delete(oldest.address);
     return this.#of(host).delete(oldest);
   }

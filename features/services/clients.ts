@@ -8,7 +8,7 @@ import type { Clock, Millis } from "../../base/time.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { EndpointsView } from "../feature.ts";
 import type { ServicesPlatform } from "./platform.ts";
-import { canTranslate, type Translation } from "./translation.ts";
+import { canTranslate, type ServiceTranslation } from "./translation.ts";
 
 interface Deps {
   readonly clock: Pick<Clock, "now">;
@@ -20,7 +20,7 @@ interface Deps {
 const inspectionFreshMs: Millis = 2_000;
 
 export class ServiceClients {
-  readonly #translation: Translation;
+  readonly #translation: ServiceTranslation;
   readonly #deps: Deps;
   /** The last inspection of each port's namespace. */
   readonly #inspected = new Map<string, { readonly at: Millis; readonly servesDns: boolean }>();
@@ -30,7 +30,7 @@ export class ServiceClients {
   readonly #holders = new Map<string, Set<string>>();
 
   /** @param stored the addresses that an earlier router may have given to any container that is still running */
-  constructor(translation: Translation, stored: readonly string[], deps: Deps) {
+  constructor(translation: ServiceTranslation, stored: readonly string[], deps: Deps) {
     this.#translation = translation;
     this.#deps = deps;
     for (const address of stored) this.#holders.set(address, this.#running());

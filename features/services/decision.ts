@@ -4,7 +4,7 @@ import type { Parsed } from "../../api/schema.ts";
 import { familyOf, prefixContains } from "../../base/ip.ts";
 import { listOf } from "../../base/json/schema.ts";
 import { factFields } from "../decision/interface-facts.ts";
-import { hostOf, isInRange, meshState, networkName } from "../decision/mesh.ts";
+import { hostOf, isInMeshRange, meshState, networkName } from "../decision/mesh.ts";
 import { type Contribution, denied, type Model, missingFacts } from "../decision/model.ts";
 import { holderOf } from "../decision/routing.ts";
 import { HostFacts } from "../decision/snapshot.ts";
@@ -28,7 +28,7 @@ const model: Model = {
     const mesh = snapshot.get(meshState);
     // Flows are recorded on the host, so they have the replica's address already.
     if (client.isRecorded || client.isPod || familyOf(to) !== "IPv4") return undefined;
-    if (isInRange(mesh, to) || holderOf(mesh, to) !== undefined) return undefined;
+    if (isInMeshRange(mesh, to) || holderOf(mesh, to) !== undefined) return undefined;
     const host = hostOf(mesh, client.host);
     const facts = snapshot.facts(host.key, serviceFacts);
     if (facts === undefined) return missingFacts(host, `the routes and service addresses of ${client.name}`);
@@ -60,7 +60,7 @@ const model: Model = {
 
   /** A sender without the rules treats a service address like any other outside address. */
   check(snapshot, { host, entry, packet, earlier }) {
-    if (earlier.length > 0 || entry.kind === "outside" || isInRange(snapshot.get(meshState), packet.destination))
+    if (earlier.length > 0 || entry.kind === "outside" || isInMeshRange(snapshot.get(meshState), packet.destination))
       return undefined;
     const services = snapshot.facts(host.key, serviceFacts)?.services;
     const service = services?.find(({ address }) => address === packet.destination);

@@ -10,22 +10,22 @@ import type { Millis } from "../../base/time.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
 import { everyMsWhile, type Task } from "../../host/system/periodic.ts";
 import type { Containers } from "../containers/containers.ts";
-import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import { type EndpointRow, visibleContainerId } from "../containers/endpoint-row.ts";
 import { withoutDomain } from "../dns/answer.ts";
 import { type NameIndex, replicaStateOf } from "../dns/name-index.ts";
 import type { NamesOverlay } from "../dns/responder.ts";
 import type { EndpointsView, Feature, FeatureContext } from "../feature.ts";
-import { keyOf, ServiceAddresses } from "./addresses.ts";
+import { ServiceAddresses, serviceKey } from "./addresses.ts";
 import { ServiceClients } from "./clients.ts";
 import type { ServiceFacts } from "./decision.ts";
 import type { ServicesPlatform } from "./platform.ts";
 import { type IgnoredIn, replicaAddressesMax, withinReplicaLimit } from "./replica-limit.ts";
 import { ServiceNames, type ServiceNamesDeps } from "./service-names.ts";
-import { declaredIn, ServiceTable, tableOf } from "./service-table.ts";
-import { serviceMetrics, serviceViewsOf, statusLineOf, type ViewDeps } from "./service-views.ts";
-import { canTranslate, Translation } from "./translation.ts";
+import { buildServiceTable, declaredIn, ServiceTable } from "./service-table.ts";
+import { type ServiceViewDeps, serviceMetrics, serviceViewsOf, statusLineOf } from "./service-views.ts";
+import { canTranslate, ServiceTranslation } from "./translation.ts";
 
-interface ServicesDeps extends FeatureContext, ViewDeps {
+interface ServicesDeps extends FeatureContext, ServiceViewDeps {
   readonly endpoints: EndpointsView<EndpointRow>;
   readonly containers: Containers;
   readonly index: NameIndex;
@@ -60,7 +60,7 @@ export class Services implements Feature {
   readonly table: Input<ServiceTable> = this.#table;
   readonly #deps: ServicesDeps;
   readonly #addresses: ServiceAddresses;
-  readonly #translation: Translation;
+  readonly #translation: ServiceTranslation;
   readonly #clients: ServiceClients;
   readonly #namesDeps: ServiceNamesDeps;
   readonly #expiries = new Revision();
@@ -74,7 +74,7 @@ export class Services implements Feature {
     this.block = block;
     this.#deps = deps;
     this.#addresses = new ServiceAddresses(deps.store, block);
-    this.#translation = new Translation(block, deps);
+    this.#translation = new ServiceTranslation(block, deps);
     const stored = Array.from(this.#addresses.all.values(), ({ address }) => address);
     this.#clients = new ServiceClients(this.#translation, stored, deps);
     this.#namesDeps = {
@@ -82,7 +82,7 @@ export class Services implements Feature {
       clients: this.#clients,
       networkName: deps.networkName,
       isOfConfinedHost: (service) =>
-        !deps.mayUseNetwork(this.#addresses.all.get(keyOf(service))?.host ?? deps.self, defaultNetwork),
+        !deps.mayUseNetwork(this.#addresses.all.get(serviceKey(service))?.host ?? deps.self, defaultNetwork),
     };
     // A joining host learns the mesh's range together with the owners of addresses.
     const rangeProblem = derived({ owners: deps.revisions.owners }, () => this.#rangeProblem());
@@ -135,7 +135,7 @@ export class Services implements Feature {
         address === undefined ? [] : { name: withoutDomain(name, this.#deps), network, address, ready },
       );
     const clients = this.#deps.endpoints.all().filter(({ hostInterface }) => this.#translation.hasRules(hostInterface));
-    return { range: formatCidr(this.block) as Prefix, services, clients: clients.map(idOf) };
+    return { range: formatCidr(this.block) as Prefix, services, clients: clients.map(visibleContainerId) };
   }
 
   statusLine(): string | undefined {
@@ -182,7 +182,7 @@ export class Services implements Feature {
     this.#ignoredHosts = ignoredHosts;
     const declared = declaredIn(index);
     if (rangeProblem !== undefined) {
-      this.#publish(tableOf(index, declared, new Map(), () => rangeProblem));
+      this.#publish(buildServiceTable(index, declared, new Map(), () => rangeProblem));
       return;
     }
     let refusals: ReadonlyMap<string, string> | undefined;
@@ -190,7 +190,7 @@ export class Services implements Feature {
       refusals = this.#addresses.update(declared, platform.unixMs(), ({ address }) => this.#clients.isHeld(address));
     } finally {
       const problemOf = (key: string) => refusals?.get(key) ?? "this host cannot store the address. Free disk space";
-      this.#publish(tableOf(index, declared, this.#addresses.all, problemOf));
+      this.#publish(buildServiceTable(index, declared, this.#addresses.all, problemOf));
     }
   }
 

@@ -5,9 +5,9 @@ import { hasServiceRules } from "../../host/containers/service-rules.ts";
 import { dnsPort } from "../../host/filter/dns-ports.ts";
 import {
   countConnections,
-  type Destination,
   forgetByDestination,
   ipProtocols,
+  type TrackedDestination,
 } from "../../host/filter/tracked-connections.ts";
 import type { TableSpec } from "../../host/kernel/state.ts";
 import { tableChanges } from "../../host/kernel/tables.ts";
@@ -16,7 +16,7 @@ import { type OverlappingRoute, routesOverlapping } from "../../host/underlay/ro
 
 export interface ServicesPlatform {
   /** Deletes the conntrack entries that `isMeant` selects in the network namespace at this path. */
-  forgetFlows(isMeant: (flow: Destination) => boolean, netns: string): Promise<void>;
+  forgetFlows(isMeant: (flow: TrackedDestination) => boolean, netns: string): Promise<void>;
   /** Turns a table that has the contents of `known` into `wanted`. @throws HOST_NFTABLES_REFUSED */
   changeTable(known: TableSpec, wanted: TableSpec, netns: string): Promise<void>;
   /** Whether the network namespace still has the rules that translate service addresses. */

@@ -6,7 +6,7 @@
 import type { PeerKey } from "../../base/host-id.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { NameRecord } from "../dns/name-index.ts";
-import { keyOf, type ServiceName } from "./addresses.ts";
+import { type ServiceName, serviceKey } from "./addresses.ts";
 import type { ServiceIndex } from "./service-table.ts";
 
 /** The maximum number of addresses of one host's replicas, summed over all services. A stopped replica counts as one. */
@@ -32,7 +32,7 @@ export function withinReplicaLimit(
   const withTooManyLabels = hostsOverLimit([labelled]);
   const winners = new Map<string, readonly NameRecord[]>();
   const winnersOf = (name: string, network: number) =>
-    getOrCreate(winners, keyOf({ name, network }), () => index.winnersOf(name, network));
+    getOrCreate(winners, serviceKey({ name, network }), () => index.winnersOf(name, network));
   const counted = labelled.filter(({ host }) => !withTooManyLabels.has(host));
   for (const { name, network } of [...counted, ...allocated]) winnersOf(name, network);
   const own = new Set([...winners.values()].flatMap(ofLabellingHosts));

@@ -1,16 +1,16 @@
 /** Puts service addresses in place of the replicas' addresses in one DNS response (features/services/README.md#dns). */
 import type { PeerKey } from "../../base/host-id.ts";
-import type { NameRecord, Names } from "../dns/name-index.ts";
+import type { NameRecord, VisibleNames } from "../dns/name-index.ts";
 import type { NamesOverlay } from "../dns/responder.ts";
 import type { ServiceClients } from "./clients.ts";
-import type { Service, ServiceTable } from "./service-table.ts";
+import type { ServiceTable, VirtualService } from "./service-table.ts";
 
 export interface ServiceNamesDeps {
   readonly self: PeerKey;
   readonly clients: ServiceClients;
   networkName(network: number): string | undefined;
   /** Whether an admin has confined the host that introduced the service to separate networks. */
-  isOfConfinedHost(service: Service): boolean;
+  isOfConfinedHost(service: VirtualService): boolean;
 }
 
 /** The services as the sender of one query sees them. */
@@ -33,7 +33,7 @@ export class ServiceNames implements NamesOverlay {
     this.#deps = deps;
   }
 
-  over(names: Names): Names {
+  over(names: VisibleNames): VisibleNames {
     return {
       ...names,
       named: (name) => {
@@ -56,7 +56,7 @@ export class ServiceNames implements NamesOverlay {
    * Returns the records with the service's address in place of their own, or undefined if they stay as they are.
    * @param findRetired is asked only if none of the sender's networks has the name, so a retired service hides nothing
    */
-  #translated(records: readonly NameRecord[], findRetired: () => Service | undefined) {
+  #translated(records: readonly NameRecord[], findRetired: () => VirtualService | undefined) {
     const [first] = records;
     if (first?.isTask) return undefined;
     const service = first === undefined ? findRetired() : this.#table.named(first);
@@ -76,7 +76,7 @@ export class ServiceNames implements NamesOverlay {
   }
 
   /** Finds a retired service by a name with a dot, or by `NAME.NETWORK`, which must not hide a public name unduly. */
-  #retiredOutside(name: string, domain: string): Service | undefined {
+  #retiredOutside(name: string, domain: string): VirtualService | undefined {
     const qualified = this.#first((network) => {
       const suffix = `.${this.#deps.networkName(network)?.toLowerCase() ?? ""}`;
       return name.endsWith(suffix) ? `${name.slice(0, -suffix.length)}.${domain}` : "";
@@ -86,11 +86,11 @@ export class ServiceNames implements NamesOverlay {
   }
 
   /** Returns the service on the first of the sender's networks that has one with the name that `nameOn` gives. */
-  #first(nameOn: (network: number) => string): Service | undefined {
+  #first(nameOn: (network: number) => string): VirtualService | undefined {
     return this.#networks.flatMap((network) => this.#table.named({ network, name: nameOn(network) }) ?? [])[0];
   }
 
-  #at(address: string): Service | undefined {
+  #at(address: string): VirtualService | undefined {
     const service = this.#table.at(address);
     if (service === undefined || !this.#networks.includes(service.network)) return undefined;
     this.isUsed = true;

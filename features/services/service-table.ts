@@ -2,9 +2,9 @@
 import { familyOf } from "../../base/ip.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { type NameIndex, type NameRecord, type ReplicaState, replicaStateOf } from "../dns/name-index.ts";
-import { type Allocation, type Declared, keyOf, type ServiceName } from "./addresses.ts";
+import { type Allocation, type Declared, type ServiceName, serviceKey } from "./addresses.ts";
 
-export interface Service extends ServiceName {
+export interface VirtualService extends ServiceName {
   /** The service's IPv4 address on this host. Undefined if it could not get one. */
   readonly address: string | undefined;
   /** Why the service has no address, with the remedy. Its clients then get the replicas' own addresses. */
@@ -25,30 +25,30 @@ export interface Service extends ServiceName {
 /** An immutable snapshot of all services, including the retired ones. Look-ups take constant time. */
 export class ServiceTable {
   /** The services, ordered by network and name. */
-  readonly all: readonly Service[];
-  readonly #byName: ReadonlyMap<string, Service>;
-  readonly #byAddress: ReadonlyMap<string | undefined, Service>;
-  readonly #byNetwork: ReadonlyMap<number, readonly Service[]>;
-  #byReplica: Map<string, Service[]> | undefined;
+  readonly all: readonly VirtualService[];
+  readonly #byName: ReadonlyMap<string, VirtualService>;
+  readonly #byAddress: ReadonlyMap<string | undefined, VirtualService>;
+  readonly #byNetwork: ReadonlyMap<number, readonly VirtualService[]>;
+  #byReplica: Map<string, VirtualService[]> | undefined;
 
-  constructor(services: readonly Service[]) {
+  constructor(services: readonly VirtualService[]) {
     this.all = services.toSorted((a, b) => a.network - b.network || (a.name < b.name ? -1 : 1));
-    this.#byName = new Map(services.map((service) => [keyOf(service), service]));
+    this.#byName = new Map(services.map((service) => [serviceKey(service), service]));
     this.#byAddress = new Map(services.map((service) => [service.address, service]));
     this.#byNetwork = Map.groupBy(this.all, ({ network }) => network);
   }
 
-  named(name: ServiceName): Service | undefined {
-    return this.#byName.get(keyOf(name));
+  named(name: ServiceName): VirtualService | undefined {
+    return this.#byName.get(serviceKey(name));
   }
 
   /** Returns the service that has this address on this host. */
-  at(address: string): Service | undefined {
+  at(address: string): VirtualService | undefined {
     return this.#byAddress.get(address);
   }
 
   /** Returns the services, except retired ones, that have a replica with this address. */
-  withReplicaAt(address: string): readonly Service[] {
+  withReplicaAt(address: string): readonly VirtualService[] {
     if (this.#byReplica === undefined) {
       this.#byReplica = new Map();
       for (const service of this.all.filter(({ isRetired }) => !isRetired))
@@ -58,7 +58,7 @@ export class ServiceTable {
     return this.#byReplica.get(address) ?? [];
   }
 
-  on(network: number): readonly Service[] {
+  on(network: number): readonly VirtualService[] {
     return this.#byNetwork.get(network) ?? [];
   }
 }
@@ -68,7 +68,7 @@ export type ServiceIndex = Pick<NameIndex, "serviceRecords" | "winnersOf">;
 
 /** Returns the names for which a record of the winning level has the label. O(records with the label). */
 export function declaredIn(index: ServiceIndex): readonly Declared[] {
-  return [...Map.groupBy(index.serviceRecords, keyOf).values()].flatMap((records) => {
+  return [...Map.groupBy(index.serviceRecords, serviceKey).values()].flatMap((records) => {
     const { network, name } = records[0] as NameRecord;
     const hosts = index.winnersOf(name, network).flatMap(({ isService, host }) => (isService ? host : []));
     return hosts.length === 0 ? [] : { network, name, hosts: [...new Set(hosts)].sort() };
@@ -77,17 +77,17 @@ export function declaredIn(index: ServiceIndex): readonly Declared[] {
 
 /**
  * Builds the table from the declared services and those that still have an address.
- * @param problemOf explains why the service with this `keyOf` has no address
+ * @param problemOf explains why the service with this `serviceKey` has no address
  */
-export function tableOf(
+export function buildServiceTable(
   index: ServiceIndex,
   declared: readonly Declared[],
   allocations: ReadonlyMap<string, Allocation>,
   problemOf: (key: string) => string | undefined,
 ): ServiceTable {
-  const declaredByKey = new Map(declared.map((service) => [keyOf(service), service]));
+  const declaredByKey = new Map(declared.map((service) => [serviceKey(service), service]));
   const all = new Map<string, ServiceName>([...allocations, ...declaredByKey]);
-  const services = Array.from(all, ([key, { network, name }]): Service => {
+  const services = Array.from(all, ([key, { network, name }]): VirtualService => {
     const replicas = index.winnersOf(name, network);
     const address = allocations.get(key)?.address;
     return {

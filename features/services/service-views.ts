@@ -9,9 +9,9 @@ import { withoutDomain } from "../dns/answer.ts";
 import { reservedOwner } from "../dns/approval.ts";
 import { type NameRecord, replicaStateOf } from "../dns/name-index.ts";
 import type { FeatureContext } from "../feature.ts";
-import type { Service, ServiceTable } from "./service-table.ts";
+import type { ServiceTable, VirtualService } from "./service-table.ts";
 
-export interface ViewDeps extends Pick<FeatureContext, "host"> {
+export interface ServiceViewDeps extends Pick<FeatureContext, "host"> {
   readonly directory: Pick<DirectoryView, "of">;
   /** The mesh's DNS domain. */
   readonly domain: string;
@@ -21,7 +21,7 @@ export interface ViewDeps extends Pick<FeatureContext, "host"> {
 const namesShownMax = 5;
 
 /** Returns all services, each with its replicas ordered by host and name. O(directory entries of their hosts). */
-export function serviceViewsOf(table: ServiceTable, deps: ViewDeps): readonly ServiceView[] {
+export function serviceViewsOf(table: ServiceTable, deps: ServiceViewDeps): readonly ServiceView[] {
   const namesByHost = new Map<PeerKey, ReadonlyMap<string, string>>();
   const replicaView = (replica: NameRecord): ReplicaView => {
     const { id = "", name = "" } = deps.host(replica.host) ?? {};
@@ -52,13 +52,13 @@ export function serviceViewsOf(table: ServiceTable, deps: ViewDeps): readonly Se
 }
 
 /** Maps container ids to names. A stopped container's entry has no name, so its first DNS name stands in. */
-function containerNamesOn(host: PeerKey, deps: ViewDeps): ReadonlyMap<string, string> {
+function containerNamesOn(host: PeerKey, deps: ServiceViewDeps): ReadonlyMap<string, string> {
   const containers = deps.directory.of(host).filter(({ kind }) => kind === "container" || kind === "stopped");
   return new Map(containers.map(({ id, name, names }) => [id, name ?? withoutDomain(names[0]?.name ?? id, deps)]));
 }
 
 /** Replicas that are stopping or stopped do not degrade a service, because a user has stopped them. */
-function healthOf({ ready, replicas }: Service): ServiceView["health"] {
+function healthOf({ ready, replicas }: VirtualService): ServiceView["health"] {
   if (ready.length === 0) return "down";
   return replicas.map(replicaStateOf).some((state) => state === "unhealthy" || state === "unreachable")
     ? "degraded"
@@ -66,13 +66,13 @@ function healthOf({ ready, replicas }: Service): ServiceView["health"] {
 }
 
 /** Returns the line for `weave status`, or undefined if there are no services. */
-export function statusLineOf(table: ServiceTable, zone: Pick<ViewDeps, "domain">): string | undefined {
+export function statusLineOf(table: ServiceTable, zone: Pick<ServiceViewDeps, "domain">): string | undefined {
   const services = table.all.filter(({ isRetired }) => !isRetired);
   if (services.length === 0) return undefined;
-  const stateOf = (service: Service) =>
+  const stateOf = (service: VirtualService) =>
     service.address === undefined && healthOf(service) !== "down" ? "unaddressed" : healthOf(service);
   const { ok = [], degraded = [], down = [], unaddressed = [] } = Object.groupBy(services, stateOf);
-  const listed = (some: readonly Service[], label: string) => {
+  const listed = (some: readonly VirtualService[], label: string) => {
     const names = some.map(({ name }) => withoutDomain(name, zone));
     return names.length === 0 ? [] : [`${label}: ${abridged(names, namesShownMax, ", ")}`];
   };

@@ -6,7 +6,6 @@ import { type Cidr, formatCidr, formatIpv4, subnetOf } from "../../base/address.
 import { servicesTableId } from "../../host/containers/service-rules.ts";
 import { chainsFrom, type TableSpec } from "../../host/kernel/state.ts";
 import {
-  decide,
   drop,
   jump,
   match,
@@ -16,11 +15,12 @@ import {
   translateInTurn,
   translateSource,
   translateTo,
+  verdictMap,
 } from "../../host/nftables/rules.ts";
-import type { Service } from "./service-table.ts";
+import type { VirtualService } from "./service-table.ts";
 
 /** The part of a service that decides a client's rules and flows. */
-export interface Target extends Pick<Service, "ready" | "draining"> {
+export interface ServiceTarget extends Pick<VirtualService, "ready" | "draining"> {
   readonly address: string;
 }
 
@@ -29,7 +29,7 @@ export interface ClientNetwork {
   /** The client's IPv4 addresses on the network, with their prefix lengths. There is at least one. */
   readonly sources: readonly Cidr[];
   /** The network's services. There is at least one. */
-  readonly targets: readonly Target[];
+  readonly targets: readonly ServiceTarget[];
 }
 
 /** The table's identity. Declaring it like this, without chains, removes it. */
@@ -52,12 +52,12 @@ const hooks = {
  * @param firstTurn selects the replica that gets the first connection. Give each client a random number, or all
  * short-lived clients would use the same replica.
  */
-export function translationTable(block: Cidr, networks: readonly ClientNetwork[], firstTurn: number): TableSpec {
+export function serviceNatTable(block: Cidr, networks: readonly ClientNetwork[], firstTurn: number): TableSpec {
   const targets = networks.flatMap((network) => network.targets);
   const chainsByAddress = targets.map((target) => ({ key: target.address, data: jump(chainOf(target)) }));
   const untranslated = [[match("ip daddr", "==", formatCidr(block)), jump("rejected")]];
   const rules: Record<string, readonly Rule[]> = {
-    balancing: [[decide("ip daddr", chainsByAddress)]],
+    balancing: [[verdictMap("ip daddr", chainsByAddress)]],
     ...Object.fromEntries(targets.map((target) => [chainOf(target), balancingRules(target, firstTurn)])),
     source: networks.flatMap(sourceRules),
     sent: untranslated,
@@ -73,11 +73,11 @@ export function translationTable(block: Cidr, networks: readonly ClientNetwork[]
 }
 
 /** Names a service's chain. A dot would mark the chain as part of a section. */
-function chainOf({ address }: Target): string {
+function chainOf({ address }: ServiceTarget): string {
   return `to_${address.replaceAll(".", "_")}`;
 }
 
-function balancingRules({ ready }: Target, firstTurn: number): readonly Rule[] {
+function balancingRules({ ready }: ServiceTarget, firstTurn: number): readonly Rule[] {
   const rotated = ready.map((_, turn) => ready[(firstTurn + turn) % ready.length] as string);
   // A single replica needs no CONFIG_NFT_NUMGEN.
   return rotated.length > 1 ? [[translateInTurn(rotated)]] : rotated.map((replica) => [translateTo(replica)]);

@@ -16,17 +16,17 @@ import { mainTable, ownProtocol } from "../../host/netlink/route.ts";
 import type { Namespace } from "../containers/container-kernel.ts";
 import type { Containers } from "../containers/containers.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
-import { type Entered, interfaceOf, type NamespaceOwner, type WriteResult } from "../containers/namespaces.ts";
+import { containerInterfaceOf, type Entered, type NamespaceOwner, type WriteResult } from "../containers/namespaces.ts";
 import type { EndpointsView, FeatureContext } from "../feature.ts";
 import type { ServicesPlatform } from "./platform.ts";
 import type { ServiceTable } from "./service-table.ts";
-import { type ClientNetwork, servicesTable, type Target, translationTable } from "./translation-rules.ts";
+import { type ClientNetwork, type ServiceTarget, serviceNatTable, servicesTable } from "./translation-rules.ts";
 
 interface Plan {
   /** The ports whose interfaces have arrived in the namespace. The route to the block needs one of them. */
   readonly arrived: readonly string[];
   readonly networks: readonly ClientNetwork[];
-  /** See `translationTable`. */
+  /** See `serviceNatTable`. */
   readonly firstTurn: number;
   /** Counts how often the container has removed the rules, so that each removal changes the plan. */
   readonly losses: number;
@@ -51,13 +51,13 @@ export function canTranslate({ runtime, networkStack, addresses }: EndpointRow):
   return runtime?.kind !== "cni" && networkStack !== "other-runtime" && addresses.length > 0;
 }
 
-export class Translation implements NamespaceOwner<Plan> {
+export class ServiceTranslation implements NamespaceOwner<Plan> {
   readonly name = "the service addresses";
   readonly #block: Cidr;
   readonly #deps: Deps;
   readonly #plansChanged: () => Promise<unknown>;
   /** The services of each network that has any. A list keeps its identity until it changes, so plans compare fast. */
-  #targets: ReadonlyMap<number, readonly Target[]> = new Map();
+  #targets: ReadonlyMap<number, readonly ServiceTarget[]> = new Map();
   #hasHadServices = false;
   // The next four maps are keyed by port. All ports of a namespace have the same entries in the first two.
   readonly #inForce = new Map<string, InForce>();
@@ -97,7 +97,7 @@ export class Translation implements NamespaceOwner<Plan> {
    * writes, which continue in the background.
    */
   follow(table: ServiceTable): void {
-    const targets = new Map<number, readonly Target[]>();
+    const targets = new Map<number, readonly ServiceTarget[]>();
     for (const network of new Set(table.all.map((service) => service.network))) {
       const known = this.#targets.get(network);
       const wanted = table
@@ -139,7 +139,7 @@ export class Translation implements NamespaceOwner<Plan> {
     if (plan === undefined) return [{ tables: [servicesTable], sharedRoutes: { routes: [], claims } }];
     // The kernel needs a route before it runs the rules, and a container on internal networks has no default route.
     const port = plan.arrived.find((candidate) => entered.interfaces.has(candidate)) ?? plan.arrived[0];
-    const device = port === undefined ? undefined : interfaceOf(entered, port).name;
+    const device = port === undefined ? undefined : containerInterfaceOf(entered, port).name;
     const route = { table: mainTable, destination: formatCidr(this.#block), device, metric: serviceRouteMetric };
     return [
       {
@@ -165,7 +165,7 @@ export class Translation implements NamespaceOwner<Plan> {
   }
 
   #tableOf({ networks, firstTurn }: Plan): TableSpec {
-    return translationTable(this.#block, networks, firstTurn);
+    return serviceNatTable(this.#block, networks, firstTurn);
   }
 
   #accepted(plan: Plan, { netns, identity }: Namespace): void {

@@ -7,18 +7,18 @@ import type { Parsed } from "../../api/schema.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { linkLocalIpv6, prefixContains } from "../../base/ip.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
-import type { Sources } from "../../host/spoofing/source-rules.ts";
-import { type Hop, networkAt } from "../decision/connection.ts";
+import type { SourceLists } from "../../host/spoofing/source-rules.ts";
+import { type Hop, networkAtSide } from "../decision/connection.ts";
 import { factFields } from "../decision/interface-facts.ts";
 import { intervalsOf, intervalsSchema, isInIntervals } from "../decision/intervals.ts";
-import { isInRange, meshState, networkName } from "../decision/mesh.ts";
+import { isInMeshRange, meshState, networkName } from "../decision/mesh.ts";
 import { type Contribution, denied, type Model, missingFacts, type Stop } from "../decision/model.ts";
 import { hasBridgeRoute } from "../decision/routing.ts";
 import { HostFacts, type Snapshot } from "../decision/snapshot.ts";
 
 const { address, port, list } = factFields;
 
-/** The lists of `Sources` that matter for a connection's first packet. */
+/** The lists of `SourceLists` that matter for a connection's first packet. */
 type SourceFacts = Parsed<typeof SourceFacts>;
 const SourceFacts = v.object({
   own: intervalsSchema,
@@ -32,7 +32,7 @@ const sourceFacts = new HostFacts<SourceFacts | undefined>("sources", SourceFact
 
 const model: Model = {
   check(snapshot, hop) {
-    if (networkAt(hop.entry) === undefined) return undefined;
+    if (networkAtSide(hop.entry) === undefined) return undefined;
     if (hop.entry.kind !== "mesh") return hop.isSwitched ? undefined : forHost(snapshot, hop);
     return unowned(snapshot, hop, hop.entry.host.key) ?? (hop.isSwitched ? forContainer : forHost)(snapshot, hop);
   },
@@ -55,9 +55,9 @@ function forContainer(snapshot: Snapshot, { host, original }: Hop): Stop | undef
   const facts = snapshot.facts(host.key, sourceFacts);
   const forged = (reason: string, remedy?: string) =>
     denied("forged_source", host, `${host.name} refuses the source ${source} from the mesh, because ${reason}`, remedy);
-  const isToMesh = isInRange(mesh, destination);
+  const isToMesh = isInMeshRange(mesh, destination);
   if (isToMesh && facts && isInIntervals(facts.own, source)) return forged("it is one of its own addresses");
-  if (isInRange(mesh, source) || prefixContains(linkLocalIpv6, source)) return undefined;
+  if (isInMeshRange(mesh, source) || prefixContains(linkLocalIpv6, source)) return undefined;
   if (facts === undefined) return missingFacts(host, "its other networks");
   if (isInIntervals(facts.elsewhere, source)) return forged("it is in one of its own networks");
   const isPublished = facts.published.some(
@@ -70,11 +70,11 @@ function forContainer(snapshot: Snapshot, { host, original }: Hop): Stop | undef
 /** The chain `for_host` of the family `inet`: a packet for the host's IP stack needs a return route by its bridge. */
 function forHost(snapshot: Snapshot, { host, entry, exit, original: { source, destination } }: Hop): Stop | undefined {
   const mesh = snapshot.get(meshState);
-  const network = networkAt(entry) ?? 0;
+  const network = networkAtSide(entry) ?? 0;
   // The DNS server has return routes of its own, and so has a routed mesh.
   if (destination === linkLocalAddress || mesh.isRouted || prefixContains(linkLocalIpv6, source)) return undefined;
   if (hasBridgeRoute(snapshot, host.key, network, source) !== false) return undefined;
-  if (isInRange(mesh, source)) {
+  if (isInMeshRange(mesh, source)) {
     const name = networkName(mesh, network);
     const sentence = `${host.name} has no address on the network ${name} from which it reaches ${source}`;
     return denied("not_exposed", host, sentence, `Run weave expose --network ${name} on ${host.name}`);
@@ -86,7 +86,7 @@ function forHost(snapshot: Snapshot, { host, entry, exit, original: { source, de
 }
 
 /** @param read returns the current lists, or undefined until the host's networks have been read */
-export function sourcesContribution(read: () => Sources | undefined): Contribution {
+export function sourcesContribution(read: () => SourceLists | undefined): Contribution {
   const readFacts = (): SourceFacts | undefined => {
     const sources = read();
     return (

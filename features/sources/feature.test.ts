@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { Revision } from "../../base/input.ts";
 import { familyOf, type Ip, ipValue } from "../../base/ip.ts";
-import type { Sources } from "../../host/spoofing/source-rules.ts";
+import type { SourceLists } from "../../host/spoofing/source-rules.ts";
 import { EndpointTable } from "../containers/endpoint-table.ts";
 import { rowFilesInMemory, rowOf } from "../containers/testing/memory-mesh.ts";
 import { announcements } from "../subnet-routes/announcement.ts";
@@ -20,7 +20,7 @@ async function hostOnLan() {
   const context = { ...mesh.launch(home), clusterOf: () => undefined };
   const table = new EndpointTable(rowFilesInMemory());
   const routes = new Revision();
-  const host = { networks: [lan], inKernel: undefined as Sources | undefined, isRefusing: false, writes: 0 };
+  const host = { networks: [lan], inKernel: undefined as SourceLists | undefined, isRefusing: false, writes: 0 };
   const deps = {
     ...context,
     table,
@@ -30,7 +30,7 @@ async function hostOnLan() {
     announced: new Announcements(context),
     returnRoutes: { inForce: () => undefined, revision: new Revision() },
     spoofing: {
-      async guardSources(sources: Sources) {
+      async guardSources(sources: SourceLists) {
         if (host.isRefusing) throw new Error("refused");
         host.inKernel = sources;
         host.writes++;
@@ -43,7 +43,7 @@ async function hostOnLan() {
   await feature.begin?.();
   /** Returns the names of the kernel's lists that have the IPv4 address. */
   const listsWith = (address: string) => {
-    const { published: _, ...lists } = host.inKernel as Sources;
+    const { published: _, ...lists } = host.inKernel as SourceLists;
     const value = ipValue(address as Ip);
     const has = ({ from, to }: { from: unknown; to: unknown }) =>
       familyOf(from as Ip) === "IPv4" && ipValue(from as Ip) <= value && value <= ipValue(to as Ip);

@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from "node:util";
 import { type Cidr, cidrContains, parseCidr } from "../../base/address.ts";
 import { derived, type Input, Variable } from "../../base/input.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
-import type { Sources } from "../../host/spoofing/source-rules.ts";
+import type { SourceLists } from "../../host/spoofing/source-rules.ts";
 import { type OutsideAddresses, outsideAddresses } from "../../host/underlay/route.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import { type EndpointsView, type Feature, type FeatureContext, rowsOf } from "../feature.ts";
@@ -32,7 +32,7 @@ export const realSourcesPlatform: SourcesPlatform = { outsideAddresses };
 export function sourcesFeature(
   deps: SourcesDeps,
   platform: SourcesPlatform,
-): Feature & { lists(): Sources | undefined } {
+): Feature & { lists(): SourceLists | undefined } {
   /** The host's addresses and networks outside the mesh. Undefined until they have been read. */
   const host = new Variable<OutsideAddresses | undefined>(undefined, isDeepStrictEqual);
   const hostReader = deps.controllers.add({

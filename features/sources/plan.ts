@@ -17,12 +17,12 @@ import {
 import { IpSet } from "../../base/ip-set.ts";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
 import { publicIpv4 } from "../../base/public-address.ts";
-import type { PublishedPorts, Sources } from "../../host/spoofing/source-rules.ts";
+import type { PublishedPorts, SourceLists } from "../../host/spoofing/source-rules.ts";
 import type { OutsideAddresses } from "../../host/underlay/route.ts";
-import { joined, rangesOf } from "../../ipam-crdt/range.ts";
+import { mergeRanges, rangesOf } from "../../ipam-crdt/range.ts";
 import { addressesOn, type EndpointRow } from "../containers/endpoint-row.ts";
 import { portsOfReturnRoute } from "../publish/ports.ts";
-import { addressesBehind, isDefault, overlap } from "../subnet-routes/destinations.ts";
+import { addressesBehind, destinationsOverlap, isDefaultRoute } from "../subnet-routes/destinations.ts";
 
 export type ContainerRow = Pick<EndpointRow, "addresses" | "ipv6" | "allowed" | "routes" | "podRoutes"> & {
   readonly returnRoutes?: readonly string[] | undefined;
@@ -49,7 +49,7 @@ export interface SourcesInput {
 const mappedIpv4 = IpSet.parse(["::ffff:0:0/96"]);
 
 /** Computes the address lists. O(containers + the host's networks × (routes + addresses outside the range)). */
-export function planSources(input: SourcesInput): Sources {
+export function planSources(input: SourcesInput): SourceLists {
   const { host, containers, routes, approved } = input;
   const mesh = meshAddresses(input);
   const attached = IpSet.of(containers.map(usedBy)).without(mesh);
@@ -59,11 +59,13 @@ export function planSources(input: SourcesInput): Sources {
 
   // The host ignores a route that overlaps one of its own networks, but containers that ask for the route use it.
   const hasRouteUsers = containers.some((row) => row.routes !== undefined || row.podRoutes !== undefined);
-  const sites = routes.filter(({ network }) => !isDefault(network));
+  const sites = routes.filter(({ network }) => !isDefaultRoute(network));
   const usedSites = hasRouteUsers ? sites : [];
   // Count the routes for which this host is a gateway too. A standby gateway is in the route's network itself, and gets
   // that network's packets from the active gateway.
-  const ownSites = sites.filter((site) => sites.some(({ network, isOwn }) => isOwn && overlap(network, site.network)));
+  const ownSites = sites.filter((site) =>
+    sites.some(({ network, isOwn }) => isOwn && destinationsOverlap(network, site.network)),
+  );
   const connecting = behind([...usedSites, ...ownSites].flatMap((site) => (site.twoWay ? site.network : [])));
   // A host network is shared with the mesh if a container has an address in it. That container reaches the network's
   // machines through a LAN port.
@@ -74,7 +76,7 @@ export function planSources(input: SourcesInput): Sources {
 
   // An approved default route allows public sources in both families. Routes are only for IPv4, but a container that is
   // the exit gateway may forward IPv6 too.
-  const internet = IpSet.of(approved.some(isDefault) ? [] : [publicIpv4, publicIpv6]);
+  const internet = IpSet.of(approved.some(isDefaultRoute) ? [] : [publicIpv4, publicIpv6]);
   const unusedNetworks = IpSet.of(networks).without(behind(usedSites.map(({ network }) => network)));
   return {
     mesh: mesh.intervals(),
@@ -119,7 +121,7 @@ function publishedBy(row: ContainerRow, family: IpFamily): readonly PublishedPor
   const all = returnRoutes.flatMap((id) => portsOfReturnRoute(id) ?? []);
   if (address === undefined) return [];
   return [...Map.groupBy(all, ({ protocol }) => protocol)].flatMap(([protocol, ranges]) =>
-    joined(ranges.map(({ first, last }) => ({ start: first, end: last + 1 }))).map(({ start, end }) => ({
+    mergeRanges(ranges.map(({ first, last }) => ({ start: first, end: last + 1 }))).map(({ start, end }) => ({
       address,
       protocol,
       ports: { from: start, to: end - 1 },

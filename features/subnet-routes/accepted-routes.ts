@@ -8,9 +8,9 @@ import { apiError } from "../../api/error.ts";
 import { type Cidr, cidrContains, formatCidr, type Ipv4, parseCidr } from "../../base/address.ts";
 import { type Input, Revision } from "../../base/input.ts";
 import { isPrivateNetwork } from "../../base/public-address.ts";
-import { covers, rangeOf } from "../../ipam-crdt/range.ts";
+import { covers, rangeOfCidr } from "../../ipam-crdt/range.ts";
 import type { FeatureContext } from "../feature.ts";
-import { isDefault } from "./destinations.ts";
+import { isDefaultRoute } from "./destinations.ts";
 
 const keyPrefix = "routes/accepted/";
 const keyOf = (network: Cidr) => keyPrefix + formatCidr(network);
@@ -19,7 +19,7 @@ const present = Uint8Array.of(1);
 export type AcceptanceReason = NonNullable<RouteView["unaccepted"]>;
 
 /** The facts about this host that decide whether a route needs `weave route accept`. */
-export interface HostFacts {
+export interface AcceptanceFacts {
   readonly accepted: readonly Cidr[];
   readonly nameServers: readonly Ipv4[];
   /**
@@ -34,16 +34,16 @@ export interface HostFacts {
  */
 export function whyUnaccepted(
   route: Cidr,
-  { accepted, nameServers, hasLimit }: HostFacts,
+  { accepted, nameServers, hasLimit }: AcceptanceFacts,
 ): AcceptanceReason | undefined {
-  if (isDefault(route) || isCovered(route, accepted)) return undefined;
+  if (isDefaultRoute(route) || isCovered(route, accepted)) return undefined;
   if (!isPrivateNetwork(route)) return "public";
   if (nameServers.some((server) => cidrContains(route, server))) return "name-server";
   return hasLimit ? "limit" : undefined;
 }
 
 function isCovered(route: Cidr, accepted: readonly Cidr[]): boolean {
-  return accepted.some((network) => covers(rangeOf(network), rangeOf(route)));
+  return accepted.some((network) => covers(rangeOfCidr(network), rangeOfCidr(route)));
 }
 
 export class AcceptedRoutes {
@@ -69,7 +69,7 @@ export class AcceptedRoutes {
    * @throws ROUTE_INVALID
    */
   add(network: Cidr): boolean {
-    if (isDefault(network)) {
+    if (isDefaultRoute(network)) {
       const text = "cannot accept default: only containers with the label weave.route=default use it. Name a network";
       throw apiError("ROUTE_INVALID", text, { network: "default" });
     }

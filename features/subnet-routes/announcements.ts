@@ -3,7 +3,7 @@
  * change returns false if there was nothing to change.
  */
 
-import type { RouteName } from "../../api/announced-routes.ts";
+import type { AnnouncedRouteName } from "../../api/announced-routes.ts";
 import { apiError } from "../../api/error.ts";
 import { type Cidr, formatCidr, formatIpv4, type Ipv4, isSameCidr } from "../../base/address.ts";
 import { ignoring } from "../../base/error.ts";
@@ -12,11 +12,11 @@ import { derived, type Input } from "../../base/input.ts";
 import { compare, maxOf } from "../../base/lists.ts";
 import { oneAtATime } from "../../host/serialize.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
-import { covers, rangeOf } from "../../ipam-crdt/range.ts";
+import { covers, rangeOfCidr } from "../../ipam-crdt/range.ts";
 import type { FeatureContext } from "../feature.ts";
 import { type AnnouncedRoute, type Announcement, announcements, routesPerHostMax } from "./announcement.ts";
-import { type Approval, approvalsIn, routeApprovals, useApprovals } from "./approval.ts";
-import { destinationText, isDefault, overlap } from "./destinations.ts";
+import { approvalsIn, type RouteApproval, routeApprovals, useApprovals } from "./approval.ts";
+import { destinationsOverlap, destinationText, isDefaultRoute } from "./destinations.ts";
 import type { Candidate } from "./election.ts";
 import {
   type Grant,
@@ -98,7 +98,7 @@ export class Announcements {
    * nodes are ignored.
    */
   offers(range: Cidr | undefined): readonly JudgedOffer[] {
-    const all = range === undefined ? [] : this.#outside(range).filter(({ network }) => !isDefault(network));
+    const all = range === undefined ? [] : this.#outside(range).filter(({ network }) => !isDefaultRoute(network));
     const offered = all
       .toSorted((a, b) => compare(a.host, b.host))
       .flatMap(({ host, network, services }) => {
@@ -173,7 +173,7 @@ export class Announcements {
       .all()
       .flatMap(([{ host }, { address, routes }]) =>
         routes
-          .filter(({ network }) => isDefault(network) || !overlap(network, range))
+          .filter(({ network }) => isDefaultRoute(network) || !destinationsOverlap(network, range))
           .map((route) => ({ ...route, host, address })),
       );
   }
@@ -182,22 +182,22 @@ export class Announcements {
    * Returns the approvals for subnets inside the mesh's range, which let a host's containers route for such a subnet.
    * No host announces these subnets.
    */
-  approvedWithin(range: Cidr): readonly Approval[] {
-    return this.approvals().filter(({ network }) => covers(rangeOf(range), rangeOf(network)));
+  approvedWithin(range: Cidr): readonly RouteApproval[] {
+    return this.approvals().filter(({ network }) => covers(rangeOfCidr(range), rangeOfCidr(network)));
   }
 
   /** Returns all approvals by which an admin lets a host be the gateway of a network. */
-  approvals(): readonly Approval[] {
+  approvals(): readonly RouteApproval[] {
     return approvalsIn(this.#deps.values, routeApprovals);
   }
 
   /** Returns the DNS names that an approval gives to machines of its network, or none if the route is not approved. */
-  namesOf({ host, network }: Approval): readonly RouteName[] {
+  namesOf({ host, network }: RouteApproval): readonly AnnouncedRouteName[] {
     return this.#approvals.get({ host, id: formatCidr(network) })?.names ?? [];
   }
 
   /** Returns all approvals by which an admin lets a confined host use the routes to a network. */
-  uses(): readonly Approval[] {
+  uses(): readonly RouteApproval[] {
     return approvalsIn(this.#deps.values, useApprovals);
   }
 

@@ -4,18 +4,18 @@
  * `route-use/KEY/NETWORK` lets a confined host use the routes to NETWORK. Only admins can write these values.
  */
 import * as v from "valibot";
-import { type RouteName, routeNamesMax } from "../../api/announced-routes.ts";
+import { type AnnouncedRouteName, routeNamesMax } from "../../api/announced-routes.ts";
 import { type Cidr, parseCidr, parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { SharedValuesView } from "../../gossip/shared-values.ts";
 import { SharedValue, validItems } from "../shared-value.ts";
 
-export interface Approval {
+export interface RouteApproval {
   readonly host: PeerKey;
   readonly network: Cidr;
 }
 
-const routeName: v.GenericSchema<unknown, RouteName> = v.object({
+const routeName: v.GenericSchema<unknown, AnnouncedRouteName> = v.object({
   name: v.string(),
   address: v.pipe(
     v.string(),
@@ -40,7 +40,7 @@ export const useApprovals = new SharedValue({ name: "route-use/KEY/NAME", restri
 export function approvalsIn(
   values: SharedValuesView,
   kind: typeof routeApprovals | typeof useApprovals,
-): readonly Approval[] {
+): readonly RouteApproval[] {
   const names = [...values.all()].flatMap(([name, value]) => (kind.keyOf(name) && kind.read(value) ? name : []));
   return names.toSorted().flatMap((name) => {
     const key = kind.keyOf(name);

@@ -9,10 +9,10 @@ import { cidrContains, parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { familyOf, lengthOf, prefixContains } from "../../base/ip.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
-import { type Hop, networkAt, type Side } from "../decision/connection.ts";
+import { type Hop, networkAtSide, type Side } from "../decision/connection.ts";
 import { factFields } from "../decision/interface-facts.ts";
 import { intervalsSchema, isInIntervals } from "../decision/intervals.ts";
-import { hostOf, isInRange, meshState } from "../decision/mesh.ts";
+import { hostOf, isInMeshRange, meshState } from "../decision/mesh.ts";
 import {
   type Contribution,
   type Denial,
@@ -72,7 +72,7 @@ const RouteFacts = v.object({
 
 export const routeFacts = new HostFacts<RouteFacts>("routes", RouteFacts, "members");
 
-const isOnDefaultBridge = (side: Side) => networkAt(side) === defaultNetwork;
+const isOnDefaultBridge = (side: Side) => networkAtSide(side) === defaultNetwork;
 
 const model: Model = {
   /** Only its cluster knows where kube-proxy sends a connection. */
@@ -81,7 +81,7 @@ const model: Model = {
     if (host.cluster === undefined || ipv4 === undefined) return undefined;
     const mesh = snapshot.get(meshState);
     const isService =
-      !isInRange(mesh, destination) &&
+      !isInMeshRange(mesh, destination) &&
       (isUsual({ address: ipv4, prefixLength: 32 }) ||
         snapshot
           .get(announcedRoutes)
@@ -276,7 +276,7 @@ function divertedByServer(snapshot: Snapshot, hop: Hop, client: string): Stop | 
   const server = exit.endpoint;
   const hops = [...earlier, hop];
   // A port of `weave publish` has a return route of its own, and only a gateway's clients keep an outside address.
-  if (isInRange(mesh, client) || hops.some(({ translatedBy }) => translatedBy === "publish")) return undefined;
+  if (isInMeshRange(mesh, client) || hops.some(({ translatedBy }) => translatedBy === "publish")) return undefined;
   if (exit.kind === "container" && !hops.some(({ entry }) => entry.kind === "outside")) return undefined;
   const departure = departureOf(snapshot, server, client);
   if (isStop(departure) && departure.verdict === "unknown") return departure;

@@ -3,7 +3,7 @@
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { IpSet } from "../../base/ip-set.ts";
 import { publicIpv4, reservedIpv4 } from "../../base/public-address.ts";
-import { overlaps, rangeOf } from "../../ipam-crdt/range.ts";
+import { overlaps, rangeOfCidr } from "../../ipam-crdt/range.ts";
 
 export const everywhere: Cidr = { address: 0, prefixLength: 0 };
 /**
@@ -12,19 +12,19 @@ export const everywhere: Cidr = { address: 0, prefixLength: 0 };
  */
 const prefixLengthMin = 8;
 
-export const isDefault = ({ prefixLength }: Cidr): boolean => prefixLength === 0;
-export const overlap = (a: Cidr, b: Cidr): boolean => overlaps(rangeOf(a), rangeOf(b));
+export const isDefaultRoute = ({ prefixLength }: Cidr): boolean => prefixLength === 0;
+export const destinationsOverlap = (a: Cidr, b: Cidr): boolean => overlaps(rangeOfCidr(a), rangeOfCidr(b));
 
 /** Formats a route's destination as users write it: `default` or `192.168.5.0/24`. */
 export function destinationText(network: Cidr): string {
-  return isDefault(network) ? "default" : formatCidr(network);
+  return isDefaultRoute(network) ? "default" : formatCidr(network);
 }
 
 /** Returns why no host may announce a route to the network, or undefined if the network is valid. */
 export function whyNotRoutable(network: Cidr): string | undefined {
-  if (isDefault(network)) return undefined;
+  if (isDefaultRoute(network)) return undefined;
   if (network.prefixLength < prefixLengthMin) return `the network is larger than /${prefixLengthMin}. Use default`;
-  const conflict = reservedIpv4.find((block) => overlap(block, network));
+  const conflict = reservedIpv4.find((block) => destinationsOverlap(block, network));
   return conflict && `it overlaps the reserved addresses ${formatCidr(conflict)}`;
 }
 
@@ -32,7 +32,7 @@ export function whyNotRoutable(network: Cidr): string | undefined {
 export function addressesBehind(destinations: readonly Cidr[], ownNetworks: readonly Cidr[]): IpSet {
   return IpSet.of(
     destinations.map((destination) =>
-      isDefault(destination) ? publicIpv4.without(IpSet.of(ownNetworks)) : destination,
+      isDefaultRoute(destination) ? publicIpv4.without(IpSet.of(ownNetworks)) : destination,
     ),
   );
 }

@@ -17,7 +17,7 @@ export interface Candidate extends AnnouncedRoute {
   readonly offer?: JudgedOffer;
 }
 
-export interface Election {
+export interface GatewayElection {
   readonly network: Cidr;
   /** All gateways of the network, best first. */
   readonly candidates: readonly Candidate[];
@@ -34,7 +34,10 @@ const networksMax = 1_024;
 export const probedMax = 64;
 
 /** Elects a gateway for each network. The results are sorted by network. */
-export function elect(all: readonly Candidate[], answers: (candidate: Candidate) => boolean): readonly Election[] {
+export function elect(
+  all: readonly Candidate[],
+  answers: (candidate: Candidate) => boolean,
+): readonly GatewayElection[] {
   const byNetwork = Map.groupBy(all.toSorted(compareCandidates), ({ network }) => formatCidr(network));
   return [...byNetwork.values()].slice(0, networksMax).map((candidates) => {
     const gateway = candidates.find(answers) ?? (candidates[0] as Candidate);
@@ -74,7 +77,7 @@ export function compareCandidates(a: Ranked, b: Ranked): number {
  * the last condition, two gateways that only miss each other's probes would keep raising their terms.
  */
 export function termToClaim(
-  { candidates, gateway }: Election,
+  { candidates, gateway }: GatewayElection,
   self: PeerKey,
   isConnected: (host: PeerKey) => boolean,
 ): number | undefined {

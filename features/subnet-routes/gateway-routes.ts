@@ -14,7 +14,7 @@ import { bridgedGuard, type RouteGuardSets, removeRouteGuard, setRouteGuard } fr
 /**
  * A gateway's IPv4 address, or the route type `unreachable`, or `throw`, which continues with the host's own routes.
  */
-export type NextHop = string;
+export type GatewayNextHop = string;
 
 export interface GatewayRoutes {
   /** This host's address on the mesh. */
@@ -22,10 +22,10 @@ export interface GatewayRoutes {
   /** The mesh's address range, in CIDR notation. */
   readonly range: string;
   /** The routes for the host itself: the next hop of each destination network. */
-  readonly hostRoutes: Readonly<Record<string, NextHop>>;
+  readonly hostRoutes: Readonly<Record<string, GatewayNextHop>>;
   /** The addresses of the containers that were attached with `--route`, and so use `containerRoutes`. */
   readonly containers: readonly string[];
-  readonly containerRoutes: Readonly<Record<string, NextHop>>;
+  readonly containerRoutes: Readonly<Record<string, GatewayNextHop>>;
   /** Only on a Kubernetes node: the pods that use `containerRoutes`. */
   readonly pods?: readonly RoutedPod[] | undefined;
   /**
@@ -69,7 +69,7 @@ function stateOf(wanted: GatewayRoutes): KernelState {
     from: from && `${from}/32`,
     inputDevice,
   });
-  const routesIn = (table: number, nextHops: Readonly<Record<string, NextHop>>) =>
+  const routesIn = (table: number, nextHops: Readonly<Record<string, GatewayNextHop>>) =>
     Object.entries(nextHops).map(
       ([destination, hop]): Route =>
         hop === "unreachable" || hop === "throw"

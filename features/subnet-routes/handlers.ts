@@ -1,6 +1,6 @@
 /** The API's handlers for `weave route`. */
 
-import type { RouteName, RoutesView, RouteView } from "../../api/announced-routes.ts";
+import type { AnnouncedRouteName, RoutesView, RouteView } from "../../api/announced-routes.ts";
 import { apiError } from "../../api/error.ts";
 import type { Handlers } from "../../api/routes.ts";
 import {
@@ -18,16 +18,16 @@ import { keyBytes, type PeerKey } from "../../base/host-id.ts";
 import { familyOf } from "../../base/ip.ts";
 import { abridged } from "../../base/lists.ts";
 import { hostIdOf } from "../../crypto/identity.ts";
-import { alignedBlocks, joined } from "../../ipam-crdt/range.ts";
+import { alignedBlocks, mergeRanges } from "../../ipam-crdt/range.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import { checkedName, invalid } from "../containers/dns-name.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { HostRoute } from "./announcements.ts";
 import { clientAddress } from "./anonymous-client.ts";
-import { destinationText, everywhere, isDefault, overlap, whyNotRoutable } from "./destinations.ts";
-import { compareCandidates, type Election } from "./election.ts";
+import { destinationsOverlap, destinationText, everywhere, isDefaultRoute, whyNotRoutable } from "./destinations.ts";
+import { compareCandidates, type GatewayElection } from "./election.ts";
 import type { MeshRoutes } from "./mesh-routes.ts";
-import { problemOf } from "./offers.ts";
+import { offerProblem } from "./offers.ts";
 
 type RoutesHandlers = Pick<Handlers, Extract<keyof Handlers, `${string} /v1/routes${string}`>>;
 
@@ -59,7 +59,7 @@ interface ApprovalRequest {
   readonly network: string;
   readonly host: string;
   readonly use: boolean;
-  readonly names?: readonly RouteName[] | undefined;
+  readonly names?: readonly AnnouncedRouteName[] | undefined;
 }
 
 const routesNamedMax = 3;
@@ -143,7 +143,7 @@ function setApproval(
   const [named] = request.names ?? [];
   if (named !== undefined && request.use)
     throw invalid("", `cannot add the name ${named.name} with --use. Add it to the approval of the route's gateway`);
-  if (named !== undefined && (offer !== undefined || isDefault(network)))
+  if (named !== undefined && (offer !== undefined || isDefaultRoute(network)))
     throw invalid("", `cannot add the name ${named.name}: only a route to a LAN has names. Use weave dns add`);
   if (offer !== undefined && !request.use) return announcements.approveOffer(offer, range, isApproved);
   if (!isApproved) return announcements.revoke(host, network, request.use);
@@ -155,8 +155,12 @@ function setApproval(
  * Returns the names without the domain, sorted and each once, so that equal requests give equal approvals.
  * @throws NAME_INVALID
  */
-function checkedNames(names: readonly RouteName[], network: Cidr, domain: string): readonly RouteName[] {
-  const byText = new Map<string, RouteName>();
+function checkedNames(
+  names: readonly AnnouncedRouteName[],
+  network: Cidr,
+  domain: string,
+): readonly AnnouncedRouteName[] {
+  const byText = new Map<string, AnnouncedRouteName>();
   for (const given of names) {
     const name = checkedName(given.name, domain).slice(0, -`.${domain}`.length);
     const address = parseIpv4(given.address);
@@ -171,7 +175,7 @@ function checkedNames(names: readonly RouteName[], network: Cidr, domain: string
 function assertOffered(parts: RoutesParts, range: Cidr): void {
   const network = formatCidr(range);
   const refuse = (reason: string) => apiError("ROUTE_REFUSED", `cannot offer ${network}: ${reason}`, { network });
-  if (isDefault(range)) throw refuse("it is not a valid Service range");
+  if (isDefaultRoute(range)) throw refuse("it is not a valid Service range");
   if (parts.clusterOf(parts.self) === undefined) throw refuse("no admin has admitted this host as a cluster's node");
   if (parts.ipam().mode === "routed") throw refuse("a routed mesh has no gateways. Set services.offer=false");
   assertPossible(parts, parseDestination(network), false);
@@ -199,7 +203,7 @@ function assertPossible(parts: RoutesParts, network: Cidr, twoWay: boolean): voi
     apiError("ROUTE_REFUSED", `cannot route ${destinationText(network)}: ${reason}`, {
       network: destinationText(network),
     });
-  if (range !== undefined && !isDefault(network) && overlap(network, range))
+  if (range !== undefined && !isDefaultRoute(network) && destinationsOverlap(network, range))
     throw refuse(`it overlaps the mesh's range ${formatCidr(range)}. Announce smaller networks`);
   if (mode === "routed" && !twoWay)
     throw refuse(
@@ -252,7 +256,7 @@ function approvedSubnets(parts: RoutesParts, isShown: boolean): readonly RouteVi
   }));
 }
 
-function routeView(parts: RoutesParts, route: HostRoute, elections: readonly Election[]): RouteView {
+function routeView(parts: RoutesParts, route: HostRoute, elections: readonly GatewayElection[]): RouteView {
   const { network, host, twoWay, offer } = route;
   const state = stateOf(parts, route, elections);
   const isOwn = parts.routes.announcements.own().routes.some((own) => isSameCidr(own.network, network));
@@ -267,12 +271,12 @@ function routeView(parts: RoutesParts, route: HostRoute, elections: readonly Ele
     conflict: conflict === undefined ? null : formatCidr(conflict),
     unaccepted: (isForHost && conflict === undefined ? parts.routes.acceptanceCheck()(network) : undefined) ?? null,
     services: offer
-      ? { cluster: offer.cluster, domain: offer.domain, refusal: problemOf(offer, hostView(parts, host).id) ?? null }
+      ? { cluster: offer.cluster, domain: offer.domain, refusal: offerProblem(offer, hostView(parts, host).id) ?? null }
       : null,
   };
 }
 
-function stateOf(parts: RoutesParts, route: HostRoute, elections: readonly Election[]): RouteView["state"] {
+function stateOf(parts: RoutesParts, route: HostRoute, elections: readonly GatewayElection[]): RouteView["state"] {
   const isPresent = route.host === parts.self || parts.host(route.host)?.isAway === false;
   if (parts.ipam().mode === "routed") return isPresent ? "active" : "down";
   if (route.offer?.refusal !== undefined) return "refused";
@@ -294,5 +298,5 @@ function exportedBlocks(parts: RoutesParts): readonly Cidr[] {
   const { range } = parts.ipam();
   if (range === undefined || !parts.routes.announcements.own().routes.some(({ twoWay }) => twoWay)) return [];
   const ownership = parts.ownership();
-  return ownership === undefined ? [range] : joined(ownership.owned.get(parts.self) ?? []).flatMap(alignedBlocks);
+  return ownership === undefined ? [range] : mergeRanges(ownership.owned.get(parts.self) ?? []).flatMap(alignedBlocks);
 }

@@ -17,7 +17,7 @@ import { overlayBridge } from "../../host/devices/bridge.ts";
 import type { Task } from "../../host/system/periodic.ts";
 import { grantsDefaultNetwork } from "../../mesh/members/terms.ts";
 import { isPresent } from "../../mesh/topology-view.ts";
-import type { HostRoutes } from "../containers/host-routes.ts";
+import type { ContainerRoutes } from "../containers/host-routes.ts";
 import { type FeatureContext, rowsOf } from "../feature.ts";
 import type { HostAddress } from "../host-access/host-address.ts";
 import type { Destinations, Ingress } from "../host-access/ingress.ts";
@@ -26,23 +26,23 @@ import { type AcceptanceReason, type AcceptedRoutes, whyUnaccepted } from "./acc
 import { Announcements } from "./announcements.ts";
 import { clientAddress } from "./anonymous-client.ts";
 import type { RouteFacts } from "./decision.ts";
-import { destinationText, isDefault, overlap } from "./destinations.ts";
-import { type Candidate, type Election, elect, limitWarnings, probedMax, termToClaim } from "./election.ts";
+import { destinationsOverlap, destinationText, isDefaultRoute } from "./destinations.ts";
+import { type Candidate, elect, type GatewayElection, limitWarnings, probedMax, termToClaim } from "./election.ts";
 import type { GatewayRoutes } from "./gateway-routes.ts";
 import { OfferReview } from "./offer-review.ts";
 import { isAccepted } from "./offers.ts";
-import { conflictOf, exitAddressesOf, forwardedBy, planOf, type Surroundings } from "./plan.ts";
+import { conflictOf, exitAddressesOf, forwardedBy, type HostEnvironment, planSubnetRoutes } from "./plan.ts";
 import type { RoutesPlatform } from "./platform.ts";
 import type { RoutedPod } from "./pod-routes.ts";
-import { Probes, probeEveryMs } from "./probes.ts";
-import { removeRouteGuard, routedGuard, setRouteGuard } from "./route-guard.ts";
+import { GatewayProbes, probeEveryMs } from "./probes.ts";
+import { removeRouteGuard, routedSubnetGuard, setRouteGuard } from "./route-guard.ts";
 
 export interface MeshRoutesDeps extends FeatureContext {
   /** The host's ingress firewall, which reads `MeshRoutes.destinations` to decide what the host forwards. */
   readonly ingress: Pick<Ingress, "apply" | "originsOf" | "originsRevision">;
   readonly accepted: AcceptedRoutes;
   readonly hostAddress: Pick<HostAddress, "take" | "setNeededByRoutes">;
-  readonly containerRoutes: Pick<HostRoutes, "offer">;
+  readonly containerRoutes: Pick<ContainerRoutes, "offer">;
   readonly platform: RoutesPlatform;
   /** True if this host is a Kubernetes node whose pod network is weave. */
   readonly isNode: boolean;
@@ -83,7 +83,7 @@ export class MeshRoutes {
   readonly announcements: Announcements;
   readonly accepted: AcceptedRoutes;
   readonly #deps: MeshRoutesDeps;
-  readonly #probes: Probes;
+  readonly #probes: GatewayProbes;
   readonly #controller: Controller;
   readonly #offers: OfferReview;
   /** Advances when the host's own networks may have changed, or another program may have removed weave's rules. */
@@ -101,7 +101,7 @@ export class MeshRoutes {
   /** This host's address on the mesh at the time when other programs' firewalls were last opened for routes. */
   #address: Ipv4 | undefined;
   /** The destinations of the host's own routes and its IPv4 addresses, as of a value of `#kernelChanges`. */
-  #own: (Omit<Surroundings, "peers"> & { readonly asOf: number }) | undefined;
+  #own: (Omit<HostEnvironment, "peers"> & { readonly asOf: number }) | undefined;
   /** The gateway of each network, as it was last written to the kernel. */
   #gateways: ReadonlyMap<string, PeerKey> = new Map();
   /** For each network, the number of consecutive probe rounds in which this host could have claimed the route. */
@@ -116,7 +116,7 @@ export class MeshRoutes {
 
   constructor(deps: MeshRoutesDeps) {
     this.#deps = deps;
-    this.#probes = new Probes(deps.platform.probe);
+    this.#probes = new GatewayProbes(deps.platform.probe);
     this.announcements = new Announcements(deps);
     this.accepted = deps.accepted;
     this.#offers = new OfferReview(deps, this.announcements);
@@ -202,7 +202,7 @@ export class MeshRoutes {
     this.#cancelProbe?.();
   }
 
-  elections(): readonly Election[] {
+  elections(): readonly GatewayElection[] {
     return elect(this.#candidates(), (candidate) => this.answers(candidate));
   }
 
@@ -220,7 +220,9 @@ export class MeshRoutes {
       ...this.announcements.uses().filter(({ host }) => host === this.#deps.self),
       ...this.announcements.own().routes,
     ];
-    return approved.some(({ network }) => overlap(network, route) && (isDefault(route) || !isDefault(network)));
+    return approved.some(
+      ({ network }) => destinationsOverlap(network, route) && (isDefaultRoute(route) || !isDefaultRoute(network)),
+    );
   }
 
   answers({ host, address }: Pick<Candidate, "host" | "address">): boolean {
@@ -239,7 +241,7 @@ export class MeshRoutes {
     const place = { range, ...(await this.#surroundings()) };
     const twoWay = routes.filter((route) => route.twoWay);
     const approved = routes.filter(({ services }) => !services);
-    const sites = routes.filter(({ network }) => !isDefault(network));
+    const sites = routes.filter(({ network }) => !isDefaultRoute(network));
     return {
       announced: forwardedBy(routes, place),
       twoWay: forwardedBy(twoWay, place),
@@ -338,7 +340,7 @@ export class MeshRoutes {
       ({ network, gateway }) => !(gateway.offer && (this.conflictOf(network, true) || whyWaiting(network))),
     );
     const hasNodeRole = this.#deps.hasNodeRole(this.#deps.self);
-    const plan = planOf({
+    const plan = planSubnetRoutes({
       ...surroundings,
       self: this.#deps.self,
       range,
@@ -399,7 +401,7 @@ export class MeshRoutes {
    * kube-proxy. A host with the node role does the same, unless its own cluster's offer is accepted. That proves that
    * no other accepted offer overlaps its cluster's range.
    */
-  #electionsHere(): readonly Election[] {
+  #electionsHere(): readonly GatewayElection[] {
     const { self, hasServices, hasNodeRole } = this.#deps;
     const all = this.elections();
     const hasOwnOffer = () => all.some(({ gateway }) => gateway.offer && this.#isOwnCluster(gateway.offer.cluster));
@@ -407,7 +409,7 @@ export class MeshRoutes {
     return all.filter(({ gateway }) => usesOffers || !gateway.offer);
   }
 
-  #useOffers(elections: readonly Election[]): void {
+  #useOffers(elections: readonly GatewayElection[]): void {
     this.#offersUsed = elections.flatMap(({ gateway }) => (gateway.offer ? gateway : []));
     this.#deps.containerRoutes.offer(this.#offersUsed.map(({ network }) => formatCidr(network)));
   }
@@ -436,7 +438,7 @@ export class MeshRoutes {
     const hostPorts = [0, 1, 2].map((offset) => this.#deps.port + offset).filter((port) => port <= 65_535);
     await this.#change(forwarded, async () => {
       if (routes.length > 0)
-        await setRouteGuard(this.#deps.kernel, routedGuard(forwarded, formatCidr(range), hostPorts));
+        await setRouteGuard(this.#deps.kernel, routedSubnetGuard(forwarded, formatCidr(range), hostPorts));
       await this.#deps.platform.setOutsideNetworks(forwarded);
       if (routes.length === 0) await removeRouteGuard(this.#deps.kernel);
     });
@@ -452,7 +454,7 @@ export class MeshRoutes {
     this.#applied = text;
   }
 
-  async #surroundings(): Promise<Surroundings> {
+  async #surroundings(): Promise<HostEnvironment> {
     const { platform } = this.#deps;
     const asOf = this.#kernelChanges.get();
     const own =
@@ -475,7 +477,7 @@ export class MeshRoutes {
     return this.#deps.datapath.status().peers.some(({ heardMs }) => heardMs !== undefined && heardMs < heardWithinMs);
   }
 
-  #reportGateways(elections: readonly Election[]): void {
+  #reportGateways(elections: readonly GatewayElection[]): void {
     const gateways = new Map(elections.map(({ network, gateway }) => [destinationText(network), gateway.host]));
     for (const [network, host] of gateways) {
       if (this.#gateways.get(network) === host) continue;
@@ -510,7 +512,7 @@ export class MeshRoutes {
    * Raises this host's term, which is its rank among gateways, for the routes that it has taken over. A host that hears
    * no other host claims nothing: it may itself be the one that failed, and the present gateway should then stay.
    */
-  #claim(elections: readonly Election[]): void {
+  #claim(elections: readonly GatewayElection[]): void {
     const claims = elections.flatMap((election) => {
       const term = termToClaim(election, this.#deps.self, (host) => isPresent(this.#deps.peers()?.get(host)));
       return term === undefined ? [] : [{ network: election.network, term }];

@@ -10,7 +10,7 @@ import { derived } from "../../base/input.ts";
 import { event } from "../../base/machine.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { Announcements, HostRoute } from "./announcements.ts";
-import { problemOf } from "./offers.ts";
+import { offerProblem } from "./offers.ts";
 
 export class OfferReview {
   readonly controller: Controller;
@@ -38,7 +38,7 @@ export class OfferReview {
     const routes = this.#announcements.all(range).filter((route) => route.host === self || isAdmin(self));
     const warnings = [...Map.groupBy(routes, ({ offer }) => offer)].flatMap(([offer, nodes]) => {
       const node = (nodes[0] as HostRoute).host;
-      const problem = offer && problemOf(offer, host(node)?.id ?? node);
+      const problem = offer && offerProblem(offer, host(node)?.id ?? node);
       return offer && problem
         ? `the cluster ${offer.cluster} offers Services at ${formatCidr(offer.network)}, but ${problem}`
         : [];

@@ -5,7 +5,7 @@ import { type Cidr, formatCidr, parseCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { announcements as kind } from "./announcement.ts";
 import { Announcements } from "./announcements.ts";
-import { overlap } from "./destinations.ts";
+import { destinationsOverlap } from "./destinations.ts";
 import { isAccepted, isUsual, type JudgedOffer, judgeOffers } from "./offers.ts";
 import { routeAccessOf } from "./route-access.ts";
 
@@ -82,7 +82,7 @@ test("accepted offers are usual, of nodes, apart from each other, and never disp
       expect(now.filter(({ network }) => !isUsual(network))).toEqual([]);
       for (const a of now)
         for (const b of now.filter(({ cluster }) => cluster !== a.cluster)) {
-          expect(overlap(a.network, b.network)).toBe(false);
+          expect(destinationsOverlap(a.network, b.network)).toBe(false);
           expect(a.domain === b.domain && ownsDomain(a) && ownsDomain(b)).toBe(false);
         }
       await admin.grantOffersInUse(range);

@@ -11,9 +11,9 @@ import { type Parsed, subnet } from "../../api/schema.ts";
 import { type Cidr, formatCidr, isSameCidr, parseCidr } from "../../base/address.ts";
 import { wholeNumber } from "../../base/json/schema.ts";
 import { compare } from "../../base/lists.ts";
-import { covers, rangeOf } from "../../ipam-crdt/range.ts";
+import { covers, rangeOfCidr } from "../../ipam-crdt/range.ts";
 import { SharedValue, validItems } from "../shared-value.ts";
-import { overlap } from "./destinations.ts";
+import { destinationsOverlap } from "./destinations.ts";
 
 const usualRanges = usualServiceRanges.map((text) => parseCidr(text) as Cidr);
 
@@ -92,7 +92,7 @@ export const isAccepted = ({ needsApproval, refusal }: JudgedOffer): boolean => 
  * Returns why hosts do not use the offer's range or domain, with the remedy, or undefined if they use both. `node` is
  * the id of a host that announces the offer.
  */
-export function problemOf(offer: JudgedOffer, node: string): string | undefined {
+export function offerProblem(offer: JudgedOffer, node: string): string | undefined {
   const approval = `an admin must approve the range: weave route approve ${node} ${formatCidr(offer.network)}`;
   return offer.refusal ?? (offer.needsApproval ? approval : offer.domainRefusal);
 }
@@ -119,7 +119,7 @@ export function hasRange(grant: Grant | undefined, { network }: Pick<Offer, "net
 
 /** Whether the network is within a default Service range of kubeadm or k3s. Such an offer needs no approval. */
 export function isUsual(network: Cidr): boolean {
-  return usualRanges.some((usual) => covers(rangeOf(usual), rangeOf(network)));
+  return usualRanges.some((usual) => covers(rangeOfCidr(usual), rangeOfCidr(network)));
 }
 
 /** Removes duplicate ranges from the offers of one cluster, and gives all of them the first offer's domain. */
@@ -130,10 +130,10 @@ function distinctRanges(offers: readonly Offer[]): readonly Offer[] {
 }
 
 function refusalOf({ cluster, network }: Offer, accepted: readonly Offer[], routes: readonly Cidr[]) {
-  const route = routes.find((destination) => overlap(destination, network));
+  const route = routes.find((destination) => destinationsOverlap(destination, network));
   if (route !== undefined)
     return `it overlaps the route to ${formatCidr(route)}. Remove that route, or make it smaller`;
-  const rival = accepted.find((offer) => offer.cluster !== cluster && overlap(offer.network, network));
+  const rival = accepted.find((offer) => offer.cluster !== cluster && destinationsOverlap(offer.network, network));
   if (rival === undefined) return undefined;
   return `it overlaps the Services of the cluster ${rival.cluster} at ${formatCidr(rival.network)}. Only one of the two can offer its Services`;
 }

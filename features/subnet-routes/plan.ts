@@ -5,12 +5,12 @@ import { IpSet } from "../../base/ip-set.ts";
 import { nonPublicIpv4, publicIpv4 } from "../../base/public-address.ts";
 import type { Interval } from "../../host/nftables/rules.ts";
 import type { AnnouncedRoute } from "./announcement.ts";
-import { addressesBehind, everywhere, isDefault, overlap } from "./destinations.ts";
-import type { Election } from "./election.ts";
-import type { GatewayRoutes, NextHop } from "./gateway-routes.ts";
+import { addressesBehind, destinationsOverlap, everywhere, isDefaultRoute } from "./destinations.ts";
+import type { GatewayElection } from "./election.ts";
+import type { GatewayNextHop, GatewayRoutes } from "./gateway-routes.ts";
 
 /** What the plan needs to know about the host's networks outside the mesh. */
-export interface Surroundings {
+export interface HostEnvironment {
   /** The destinations of the host's own routes, without default routes. */
   readonly networks: readonly Cidr[];
   /** The host's own addresses outside the mesh. */
@@ -19,14 +19,14 @@ export interface Surroundings {
   readonly peers: readonly Ipv4[];
 }
 
-export interface PlanInput extends Surroundings {
+export interface PlanInput extends HostEnvironment {
   readonly self: PeerKey;
   readonly range: Cidr;
   /** This host's address on the mesh. */
   readonly address: Ipv4;
   /** The routes that this host announces, approved or not. */
   readonly own: readonly AnnouncedRoute[];
-  readonly elections: readonly Election[];
+  readonly elections: readonly GatewayElection[];
   /**
    * The networks of the routes that still need `weave route accept` (accepted-routes.ts). Only `containers` and `pods`
    * use these routes.
@@ -39,12 +39,12 @@ export interface PlanInput extends Surroundings {
   readonly origins: GatewayRoutes["origins"];
 }
 
-export function planOf(input: PlanInput): GatewayRoutes {
+export function planSubnetRoutes(input: PlanInput): GatewayRoutes {
   const { range, own } = input;
   const remote = input.elections.filter((election) => !usesOwnRoutes(election, input)).map(({ gateway }) => gateway);
   const isAccepted = (network: Cidr) => !input.unaccepted.some((unaccepted) => isSameCidr(unaccepted, network));
   const forHost = remote.filter(
-    ({ network }) => !isDefault(network) && !conflictOf(network, input) && isAccepted(network),
+    ({ network }) => !isDefaultRoute(network) && !conflictOf(network, input) && isAccepted(network),
   );
   const via = ({ network, address }: (typeof remote)[number]) => [network, formatIpv4(address)] as const;
   const ownRoutes = own.map(({ network }) => [network, "throw"] as const);
@@ -61,7 +61,7 @@ export function planOf(input: PlanInput): GatewayRoutes {
     range: formatCidr(range),
     hostRoutes: routesOf([
       ...forHost.map(via),
-      ...ownRoutes.filter(([network]) => !isDefault(network)),
+      ...ownRoutes.filter(([network]) => !isDefaultRoute(network)),
       ...underlay.map((address) => [{ address, prefixLength: 32 }, "throw"] as const),
     ]),
     containers: input.containers.map(formatIpv4).toSorted(),
@@ -107,7 +107,7 @@ export function exitAddressesOf(
   routes: readonly AnnouncedRoute[],
   { range, addresses }: Pick<PlanInput, "range" | "addresses">,
 ): readonly string[] {
-  if (!networksOf(routes).some(isDefault)) return [];
+  if (!networksOf(routes).some(isDefaultRoute)) return [];
   const isPublic = (address: Ipv4) => publicIpv4.covers(address) && !cidrContains(range, address);
   return [...new Set(addresses)]
     .filter(isPublic)
@@ -119,8 +119,8 @@ export function exitAddressesOf(
  * Returns one of the host's own networks that overlaps `network`, the destination of an announced route. If there is
  * such a conflict, the host does not use the route for its own packets.
  */
-export function conflictOf(network: Cidr, { networks }: Pick<Surroundings, "networks">): Cidr | undefined {
-  return isDefault(network) ? undefined : networks.find((own) => overlap(own, network));
+export function conflictOf(network: Cidr, { networks }: Pick<HostEnvironment, "networks">): Cidr | undefined {
+  return isDefaultRoute(network) ? undefined : networks.find((own) => destinationsOverlap(own, network));
 }
 
 /**
@@ -128,13 +128,13 @@ export function conflictOf(network: Cidr, { networks }: Pick<Surroundings, "netw
  * So does a standby gateway, which announces the same network but was not elected. The exception is a masqueraded
  * `default`: a standby sends that through the elected gateway, so that all traffic leaves from one address.
  */
-function usesOwnRoutes({ network, gateway }: Election, { self, own }: PlanInput): boolean {
+function usesOwnRoutes({ network, gateway }: GatewayElection, { self, own }: PlanInput): boolean {
   const announced = own.find((route) => isSameCidr(route.network, network));
-  return gateway.host === self || (announced !== undefined && (announced.twoWay || !isDefault(network)));
+  return gateway.host === self || (announced !== undefined && (announced.twoWay || !isDefaultRoute(network)));
 }
 
 /** Builds a table of next hops by network. If a network appears several times, its last entry wins. */
-function routesOf(entries: readonly (readonly [Cidr, NextHop])[]): Readonly<Record<string, NextHop>> {
+function routesOf(entries: readonly (readonly [Cidr, GatewayNextHop])[]): Readonly<Record<string, GatewayNextHop>> {
   return Object.fromEntries(entries.map(([network, nextHop]) => [formatCidr(network), nextHop]));
 }
 

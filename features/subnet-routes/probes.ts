@@ -20,9 +20,9 @@ const unansweredMax = 5;
 const probeTimeoutMs: Millis = unansweredMax * probeEveryMs;
 
 /** Sends one probe, and calls `answered` if the gateway answers. */
-export type Probe = (address: Ipv4, answered: () => void) => void;
+export type SendGatewayProbe = (address: Ipv4, answered: () => void) => void;
 
-export const probeByTcp: Probe = (address, answered) => {
+export const probeByTcp: SendGatewayProbe = (address, answered) => {
   const socket = connect({ host: formatIpv4(address), port: probePort, timeout: probeTimeoutMs }).unref();
   socket.on("connect", () => socket.destroy());
   socket.on("timeout", () => socket.destroy());
@@ -31,15 +31,15 @@ export const probeByTcp: Probe = (address, answered) => {
   });
 };
 
-export class Probes {
+export class GatewayProbes {
   readonly #down = new Variable<readonly Ipv4[]>([], areSameItems);
   /** The gateways that counted as down in the last round. */
   readonly down: Input<readonly Ipv4[]> = this.#down;
-  readonly #send: Probe;
+  readonly #send: SendGatewayProbe;
   /** For each gateway's address, the number of probes since its last answer. */
   #unanswered = new Map<Ipv4, number>();
 
-  constructor(send: Probe) {
+  constructor(send: SendGatewayProbe) {
     this.#send = send;
   }
 

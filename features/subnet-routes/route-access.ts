@@ -9,8 +9,8 @@ import type { PublicSources } from "../../datapath/ownership-table.ts";
 import type { SharedValuesView } from "../../gossip/shared-values.ts";
 import type { Range } from "../../ipam-crdt/range.ts";
 import { announcements } from "./announcement.ts";
-import { type Approval, approvalsIn, routeApprovals, useApprovals } from "./approval.ts";
-import { addressesBehind, everywhere, isDefault } from "./destinations.ts";
+import { approvalsIn, type RouteApproval, routeApprovals, useApprovals } from "./approval.ts";
+import { addressesBehind, everywhere, isDefaultRoute } from "./destinations.ts";
 import { grants, isUsual } from "./offers.ts";
 
 export interface RouteAccess {
@@ -63,13 +63,13 @@ export function routeAccessOf(
   const own = (self && announcements.read(values.get(announcements.nameOf({ host: self })))?.routes) || [];
   const networks = [...[...gateways, ...own].map(({ network }) => network), ...serviceRangesIn(values)];
   const sites = addressesBehind(
-    networks.filter((network) => !isDefault(network)),
+    networks.filter((network) => !isDefaultRoute(network)),
     [range],
   );
   // An approval for `default` covers the public addresses, except those that belong to a more specific route (`sites`).
-  const addressesOf = ({ host, network }: Approval) => {
+  const addressesOf = ({ host, network }: RouteApproval) => {
     const behind = addressesBehind([network], [range]);
-    return (isDefault(network) ? behind.without(sites) : behind)
+    return (isDefaultRoute(network) ? behind.without(sites) : behind)
       .ipv4Ranges()
       .map((addresses) => ({ ...addresses, host }));
   };
@@ -81,7 +81,7 @@ export function routeAccessOf(
     ),
     publicSources: {
       gateways: gateways.flatMap(addressesOf),
-      exits: gateways.flatMap(({ host, network }) => (isDefault(network) ? host : [])),
+      exits: gateways.flatMap(({ host, network }) => (isDefaultRoute(network) ? host : [])),
       ports: publishers.length > 0 ? readPorts() : [],
     },
   };

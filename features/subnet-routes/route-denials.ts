@@ -5,12 +5,19 @@ import { familyOf, type Ip, type Prefix, prefixContains, publicIpv6 } from "../.
 import { IpSet } from "../../base/ip-set.ts";
 import { publicIpv4 } from "../../base/public-address.ts";
 import { defaultNetwork } from "../../host/devices/network-devices.ts";
-import type { Hop, Packet, Translated } from "../decision/connection.ts";
-import { type Endpoint, type Host, hostOf, isInRange, type Mesh, meshState } from "../decision/mesh.ts";
+import type { FirstPacket, Hop, Translated } from "../decision/connection.ts";
+import {
+  hostOf,
+  isInMeshRange,
+  type MeshHost,
+  type MeshInterface,
+  type MeshModel,
+  meshState,
+} from "../decision/mesh.ts";
 import { type Denial, denied } from "../decision/model.ts";
 import { SharedState, type Snapshot } from "../decision/snapshot.ts";
 import type { HostRoute } from "./announcements.ts";
-import { destinationText, isDefault } from "./destinations.ts";
+import { destinationText, isDefaultRoute } from "./destinations.ts";
 import type { RouteAccess } from "./route-access.ts";
 
 export interface AnnouncedRoutes {
@@ -35,7 +42,7 @@ function routeFor(snapshot: Snapshot, address: string): HostRoute | undefined {
   if (ipv4 === undefined) return undefined;
   const matching = snapshot
     .get(announcedRoutes)
-    .routes.filter(({ network }) => (isDefault(network) ? publicIpv4.covers(ipv4) : cidrContains(network, ipv4)))
+    .routes.filter(({ network }) => (isDefaultRoute(network) ? publicIpv4.covers(ipv4) : cidrContains(network, ipv4)))
     .toSorted((a, b) => b.network.prefixLength - a.network.prefixLength);
   return matching.find(({ isApproved }) => isApproved) ?? matching[0];
 }
@@ -46,19 +53,19 @@ export function routeNameFor(snapshot: Snapshot, address: string): string {
   return route === undefined ? `${address}/32` : destinationText(route.network);
 }
 
-const argumentFor = ({ hosts }: Mesh, host: Host) => hostArgument(host, hosts.values());
+const argumentFor = ({ hosts }: MeshModel, host: MeshHost) => hostArgument(host, hosts.values());
 
 /** Mirrors `usesClosedRoute` of the datapath, which checks the frames that `receiver` gets from a confined `sender`. */
 export function closedRoute(
   snapshot: Snapshot,
-  sender: Host,
-  receiver: Host,
+  sender: MeshHost,
+  receiver: MeshHost,
   network: number,
-  { source, destination }: Pick<Packet, "source" | "destination">,
+  { source, destination }: Pick<FirstPacket, "source" | "destination">,
 ): Denial | undefined {
   if (sender.networks === undefined) return undefined;
   const mesh = snapshot.get(meshState);
-  const isForMesh = isInRange(mesh, destination);
+  const isForMesh = isInMeshRange(mesh, destination);
   if (network !== defaultNetwork && !isForMesh) return undefined;
   const { clients } = snapshot.get(announcedRoutes).access;
   const isClient =
@@ -76,7 +83,7 @@ export function forgedPublicSource(snapshot: Snapshot, { host, entry, original, 
   const sender = entry.host;
   const { source, destination } = original;
   const mesh = snapshot.get(meshState);
-  if (!isInRange(mesh, destination) || isInRange(mesh, source) || !publicAddresses.covers(source as Ip))
+  if (!isInMeshRange(mesh, destination) || isInMeshRange(mesh, source) || !publicAddresses.covers(source as Ip))
     return undefined;
   // A host forwards only ports that have a return route, though the records of a dry run do not list it yet.
   const translator = earlier.at(-1)?.translatedBy;
@@ -95,7 +102,7 @@ export function forgedPublicSource(snapshot: Snapshot, { host, entry, original, 
   );
 }
 
-function mayPublish(snapshot: Snapshot, host: Host, { destination, protocol, port = 0 }: Packet): boolean {
+function mayPublish(snapshot: Snapshot, host: MeshHost, { destination, protocol, port = 0 }: FirstPacket): boolean {
   const mesh = snapshot.get(meshState);
   const addresses = mesh.endpointAt(destination)?.addresses ?? [];
   const { ports } = snapshot.get(announcedRoutes).access.publicSources;
@@ -109,7 +116,7 @@ function has({ start, end }: RouteAccess["behindRoutes"][number], address: strin
   return ipv4 !== undefined && start <= ipv4 && ipv4 < end;
 }
 
-function isClosed(snapshot: Snapshot, host: Host, address: string): boolean {
+function isClosed(snapshot: Snapshot, host: MeshHost, address: string): boolean {
   const { behindRoutes, permitted } = snapshot.get(announcedRoutes).access;
   return (
     host.networks !== undefined &&
@@ -118,7 +125,7 @@ function isClosed(snapshot: Snapshot, host: Host, address: string): boolean {
   );
 }
 
-function useDenial(snapshot: Snapshot, confined: Host, dropping: Host, address: string): Denial {
+function useDenial(snapshot: Snapshot, confined: MeshHost, dropping: MeshHost, address: string): Denial {
   const route = routeNameFor(snapshot, address);
   const host = argumentFor(snapshot.get(meshState), confined);
   return denied(
@@ -132,7 +139,7 @@ function useDenial(snapshot: Snapshot, confined: Host, dropping: Host, address: 
 }
 
 /** Returns the reason, in the mesh's shared state, for which `host` cannot use the route. */
-function whyUnusable(snapshot: Snapshot, host: Host, route: HostRoute, address: string): Denial | undefined {
+function whyUnusable(snapshot: Snapshot, host: MeshHost, route: HostRoute, address: string): Denial | undefined {
   const mesh = snapshot.get(meshState);
   const network = destinationText(route.network);
   if (route.offer?.refusal !== undefined)
@@ -183,13 +190,13 @@ export function whyNoGateway(snapshot: Snapshot, { host, packet, original }: Tra
  */
 export function whyUnused(
   snapshot: Snapshot,
-  host: Host,
-  client: Endpoint | undefined,
+  host: MeshHost,
+  client: MeshInterface | undefined,
   destination: string,
   unused: readonly UnusedRoute[],
 ): Denial | undefined {
   const route = routeFor(snapshot, destination);
-  if (route === undefined || isDefault(route.network) || (route.host === host.key && client === undefined))
+  if (route === undefined || isDefaultRoute(route.network) || (route.host === host.key && client === undefined))
     return undefined;
   const unusable = whyUnusable(snapshot, host, route, destination);
   if (unusable !== undefined) return unusable;

@@ -142,7 +142,7 @@ export function bridgedGuard(
  * Returns the nftables table for routes in a routed mesh, which adds to the rules of routed-rules.ts. It drops packets
  * from the mesh to weave's `ports` in announced networks, and packets that forge a source in these networks.
  */
-export function routedGuard(forwarded: readonly Interval[], range: string, ports: readonly number[]): TableSpec {
+export function routedSubnetGuard(forwarded: readonly Interval[], range: string, ports: readonly number[]): TableSpec {
   const toPorts = [match("meta l4proto", "==", ["tcp", "udp"]), match("th dport", "==", ports)];
   const rules = [[fromMesh, isIn("ip daddr", "forwarded"), ...toPorts, drop("loop")]];
   const chains = stageChains({ after_dnat: [forgeryRule("forwarded", range)], forward_access: rules });
@@ -156,7 +156,7 @@ function tableWith(sets: Partial<RouteGuardSets>, chains: readonly ChainSpec[]):
   return { ...table, sets: intervals, chains };
 }
 
-/** Writes a table that `bridgedGuard` or `routedGuard` has returned. @throws HOST_NFTABLES_REFUSED */
+/** Writes a table that `bridgedGuard` or `routedSubnetGuard` has returned. @throws HOST_NFTABLES_REFUSED */
 export function setRouteGuard(kernel: Kernel, guard: TableSpec): Promise<void> {
   return kernel.set("route guard", { protection: "the guard of weave route", tables: [guard] });
 }

@@ -6,13 +6,13 @@ import { utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Interval } from "../../host/nftables/rules.ts";
 import { AddressOwners } from "../../ipam-crdt/address-owners.ts";
-import { rangeOf } from "../../ipam-crdt/range.ts";
+import { rangeOfCidr } from "../../ipam-crdt/range.ts";
 import { announcements as kind } from "./announcement.ts";
 import { Announcements } from "./announcements.ts";
 import { routeApprovals } from "./approval.ts";
 import { whyNotRoutable } from "./destinations.ts";
-import { type Candidate, type Election, elect, limitWarnings, termToClaim } from "./election.ts";
-import { type PlanInput, planOf } from "./plan.ts";
+import { type Candidate, elect, type GatewayElection, limitWarnings, termToClaim } from "./election.ts";
+import { type PlanInput, planSubnetRoutes } from "./plan.ts";
 
 const cidr = (text: string) => parseCidr(text) as Cidr;
 const ip = (text: string) => parseIpv4(text) as number;
@@ -28,7 +28,15 @@ function plan(all: readonly Candidate[], more: Partial<PlanInput> = {}) {
   const self = keyOf(1);
   const own = all.filter(({ host }) => host === self);
   const empty = { networks: [], addresses: [], peers: [], containers: [], unaccepted: [], origins: [] };
-  return planOf({ self, range, address: range.address + 1, own, elections: elect(all, () => true), ...empty, ...more });
+  return planSubnetRoutes({
+    self,
+    range,
+    address: range.address + 1,
+    own,
+    elections: elect(all, () => true),
+    ...empty,
+    ...more,
+  });
 }
 
 const has = (intervals: readonly Interval[], address: string) =>
@@ -64,10 +72,10 @@ test("a route counts only if it is approved, outside the range, and its next hop
   announce(3, "10.0.0.0/8", true);
   announce(4, office, true, range.address + 1);
   const claims = [1, 2, 3, 4].map((host) => ({
-    ...rangeOf({ address: range.address + host, prefixLength: 32 }),
+    ...rangeOfCidr({ address: range.address + host, prefixLength: 32 }),
     owners: [keyOf(host)],
   }));
-  const addressOwners = new AddressOwners({ range: rangeOf(range), ipv6Prefix: new Uint8Array(12) }, claims);
+  const addressOwners = new AddressOwners({ range: rangeOfCidr(range), ipv6Prefix: new Uint8Array(12) }, claims);
   const view = { get: (name: string) => values.get(name), all: () => values };
   const announcements = new Announcements({
     self: keyOf(1),
@@ -86,12 +94,12 @@ test("all hosts choose the same gateway, and one that took over stays when the o
       fc.pre(states.some(({ answers }) => answers));
       const all = states.map(({ term }, host) => candidate(host, office, term));
       const answers = ({ address }: Candidate) => states[address - range.address]?.answers === true;
-      const election = elect(all, answers)[0] as Election;
+      const election = elect(all, answers)[0] as GatewayElection;
       const { gateway } = election;
       expect(answers(gateway)).toBe(true);
       expect(elect(all.toReversed(), answers)[0]?.gateway).toBe(gateway);
       const claimed = all.map((one) => ({ ...one, term: termToClaim(election, one.host, () => false) ?? one.term }));
-      const later = elect(claimed, () => true)[0] as Election;
+      const later = elect(claimed, () => true)[0] as GatewayElection;
       expect(later.gateway.host).toBe(gateway.host);
       expect(termToClaim(later, gateway.host, () => false)).toBeUndefined();
     }),
@@ -102,7 +110,7 @@ test("a standby that misses the answers of a connected gateway does not outbid i
   const election = elect(
     [candidate(1, office, 1), candidate(2, office)],
     ({ host }) => host === keyOf(2),
-  )[0] as Election;
+  )[0] as GatewayElection;
   expect([true, false].map((isConnected) => termToClaim(election, keyOf(2), () => isConnected))).toEqual([
     undefined,
     2,

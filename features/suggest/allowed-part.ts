@@ -8,10 +8,10 @@ import { type IpRange, ipFromValue, prefixOf } from "../../base/ip.ts";
 import { IpSet } from "../../base/ip-set.ts";
 import { pushAll } from "../../base/lists.ts";
 import { addressesOfSites } from "../../base/public-address.ts";
-import type { PodPeer, Rule } from "../policy/objects/policy.ts";
+import type { PodPeer, PolicyRule } from "../policy/objects/policy.ts";
 import { selectorOf, selects } from "../policy/objects/selector.ts";
-import type { NamedPeer } from "./peers.ts";
-import { intersection, maySelect, without, writtenForm } from "./selectors.ts";
+import type { DomainPeer } from "./peers.ts";
+import { intersection, maySelect, narrowSelector, writtenForm } from "./selectors.ts";
 import { distinctLabelsOf, type Workload } from "./services.ts";
 
 /** Ordered rules for one port, beyond which a suggested rule must allow nothing. The first matching rule decides. */
@@ -19,7 +19,7 @@ export interface Ceiling {
   /** The ids of the policies that the user is referred to. */
   readonly policies: readonly string[];
   /** A Pass rule counts as an Accept rule. */
-  readonly rules: readonly Rule[];
+  readonly rules: readonly PolicyRule[];
   readonly otherwise: "Accept" | "Deny";
 }
 
@@ -30,8 +30,8 @@ interface Context {
 }
 
 /** Returns the parts of `peer` that are below all ceilings, and the policies of the ceilings that took some away. */
-export function allowedPart(peer: NamedPeer, ceilings: readonly Ceiling[], context: Context) {
-  let peers: readonly NamedPeer[] = [peer];
+export function allowedPart(peer: DomainPeer, ceilings: readonly Ceiling[], context: Context) {
+  let peers: readonly DomainPeer[] = [peer];
   const limitedBy: string[] = [];
   for (const ceiling of ceilings) {
     const parts = peers.flatMap((part) => below(part, ceiling, context));
@@ -42,11 +42,11 @@ export function allowedPart(peer: NamedPeer, ceilings: readonly Ceiling[], conte
 }
 
 /** Returns `peer` itself if the ceiling allows all of it. */
-function below(peer: NamedPeer, ceiling: Ceiling, context: Context): readonly NamedPeer[] {
+function below(peer: DomainPeer, ceiling: Ceiling, context: Context): readonly DomainPeer[] {
   const { object, workload, domainName = "" } = peer;
   const inMesh = IpSet.parse(context.ranges);
   if (object === undefined) {
-    const hasName = ({ domainNames }: Rule) => domainNames?.some((pattern) => matchesDomain(pattern, domainName));
+    const hasName = ({ domainNames }: PolicyRule) => domainNames?.some((pattern) => matchesDomain(pattern, domainName));
     const rules = ceiling.rules.map((rule) => (hasName(rule) ? { ...rule, peers: undefined } : rule));
     // A name may resolve to any public address.
     return allowedAddresses(addressesOfSites.without(inMesh), { ...ceiling, rules }).isAll ? [peer] : [];
@@ -63,7 +63,7 @@ function below(peer: NamedPeer, ceiling: Ceiling, context: Context): readonly Na
 
 /**
  * Selectors in the rules are ignored here. In an Accept rule that errs on the safe side, and a Deny rule with selectors
- * has a companion for the mesh's whole range (`Rule.isForStrangers`).
+ * has a companion for the mesh's whole range (`PolicyRule.isForStrangers`).
  */
 function allowedAddresses(wanted: IpSet, { rules, otherwise }: Ceiling) {
   let undecided = wanted;
@@ -110,7 +110,8 @@ function allowedContainers(
     if (rule.action === "Deny") {
       if (rule.peers === undefined || !inMesh.without(blocksOf(rule)).covers(inMesh)) return accepted;
       for (const peer of selecting.filter((candidate) => isForeign || hasNamespace(candidate))) {
-        const rest = isForeign && peer.otherDomains === "all" ? undefined : without(undecided, peer.pods, members);
+        const rest =
+          isForeign && peer.otherDomains === "all" ? undefined : narrowSelector(undecided, peer.pods, members);
         if (rest === undefined) return accepted;
         undecided = rest;
       }
@@ -130,7 +131,7 @@ function allowedContainers(
   return otherwise === "Accept" ? [...accepted, objectOf(undecided)] : accepted;
 }
 
-function blocksOf({ peers = [] }: Rule): IpSet {
+function blocksOf({ peers = [] }: PolicyRule): IpSet {
   return IpSet.of(
     peers.flatMap((peer) => (peer.kind === "block" ? IpSet.of([peer.block]).without(IpSet.of(peer.except)) : [])),
   );

@@ -4,10 +4,17 @@ import type { FlowRecordView, RecordedFlowView } from "../../api/mesh-map.ts";
 import type { AllowlistSuggestionView, SuggestedListView } from "../../api/policy-suggestion.ts";
 import { type AppliedAllowlist, formatEntry, hasEntryFor, parseEntry } from "../containers/allowlist.ts";
 import { resolverPort } from "../policy/compiler/frame.ts";
-import { type Connection, connectionsIn, type End, lookupsIn, type Mesh, serviceOf } from "./connections.ts";
-import { entriesOf, type Naming, unlistedNames } from "./egress-label.ts";
+import {
+  connectionsIn,
+  lookupsIn,
+  type ObservedConnection,
+  type ObservedEnd,
+  policyPortOf,
+  type SuggestionFacts,
+} from "./connections.ts";
+import { allowlistEntriesFor, type Naming, unlistedNames } from "./egress-label.ts";
 import { peerOf } from "./peers.ts";
-import { clusterOf, type Workload } from "./services.ts";
+import { recordedCluster, type Workload } from "./services.ts";
 import { isResolverQuery } from "./suggestion.ts";
 
 type Addition = SuggestedListView["added"][number] & { readonly isQuery?: boolean };
@@ -20,11 +27,11 @@ type Omission = AllowlistSuggestionView["omitted"][number];
 export function allowlistSuggestionOf(
   record: FlowRecordView,
   lists: readonly AppliedAllowlist[],
-  mesh: Mesh,
+  mesh: SuggestionFacts,
 ): Pick<AllowlistSuggestionView, "lists" | "omitted"> {
   const omitted = new Map<string, Omission>();
   const omit = (
-    { to, protocol, port }: Pick<Connection | RecordedFlowView, "to" | "protocol" | "port">,
+    { to, protocol, port }: Pick<ObservedConnection | RecordedFlowView, "to" | "protocol" | "port">,
     reason: Omission["reason"],
   ) => {
     const peer = to.name ?? to.address ?? "";
@@ -51,8 +58,8 @@ export function allowlistSuggestionOf(
 /** Returns the entries for the connections that were not denied, and for the names that were only resolved. */
 function usedBy(
   record: FlowRecordView,
-  mesh: Mesh,
-  omit: (connection: Connection, reason: Omission["reason"]) => readonly never[],
+  mesh: SuggestionFacts,
+  omit: (connection: ObservedConnection, reason: Omission["reason"]) => readonly never[],
 ): readonly Addition[] {
   const naming = { resolved: new Set(lookupsIn([record], mesh).map(({ name }) => name)), domain: mesh.domain };
   const connections = connectionsIn([record], mesh);
@@ -73,15 +80,23 @@ function usedBy(
   ];
 }
 
-function entriesFor(connection: Connection, mesh: Mesh, naming: Naming): readonly string[] {
+function entriesFor(connection: ObservedConnection, mesh: SuggestionFacts, naming: Naming): readonly string[] {
   const { from, to } = connection;
   // An entry names a container by its DNS names, so unlike a policy's peer it needs no labels.
-  const alone = (end: End): Workload => {
+  const alone = (end: ObservedEnd): Workload => {
     const running = mesh.running.find(({ host, name }) => host === end.host && name === end.name);
-    return { cluster: clusterOf(end), namespace: "", name: end.name ?? "", selector: {}, members: [running ?? end] };
+    return {
+      cluster: recordedCluster(end),
+      namespace: "",
+      name: end.name ?? "",
+      selector: {},
+      members: [running ?? end],
+    };
   };
   const peer = peerOf({ subject: alone(from), own: from, remote: to, workload: alone(to), mesh });
-  return "reason" in peer ? [] : entriesOf({ peer, services: [serviceOf(connection) ?? []].flat() }, naming);
+  return "reason" in peer
+    ? []
+    : allowlistEntriesFor({ peer, services: [policyPortOf(connection) ?? []].flat() }, naming);
 }
 
 /** Appends the wanted entries that the list does not cover yet, in a stable order. */

@@ -6,10 +6,10 @@ import type { FlowEndView, FlowRecordView, RecordedFlowView } from "../../api/me
 import type { Protocol } from "../../api/policy-types.ts";
 import { type Prefix, parsePrefix, prefixContains } from "../../base/ip.ts";
 import { getOrCreate } from "../../base/maps.ts";
-import type { Service } from "../policy/verdict.ts";
-import { identityOf } from "./services.ts";
+import type { ProtocolPort } from "../policy/verdict.ts";
+import { serviceLabelsOf } from "./services.ts";
 
-export interface End extends FlowEndView {
+export interface ObservedEnd extends FlowEndView {
   /** Whether the address is in the mesh's range. Selectors can match a container only at an address in that range. */
   readonly isInRange: boolean;
   /**
@@ -24,16 +24,16 @@ export interface End extends FlowEndView {
   readonly isUnverified: boolean;
 }
 
-export interface Connection extends Pick<RecordedFlowView, "protocol" | "port" | "lastMs"> {
-  readonly from: End;
-  readonly to: End;
+export interface ObservedConnection extends Pick<RecordedFlowView, "protocol" | "port" | "lastMs"> {
+  readonly from: ObservedEnd;
+  readonly to: ObservedEnd;
   /** The outcome is `answered` if any host has recorded a reply. `unanswered` includes one-way flows of datagrams. */
   readonly outcome: "answered" | "unanswered" | "denied";
 }
 
 /** A name that a container has resolved. */
 export interface Lookup {
-  readonly from: End;
+  readonly from: ObservedEnd;
   readonly name: string;
 }
 
@@ -44,7 +44,7 @@ export interface RunningContainer extends FlowEndView {
   readonly dnsNames: readonly string[];
 }
 
-export interface Mesh {
+export interface SuggestionFacts {
   /** The mesh's DNS domain. */
   readonly domain: string;
   /** The CIDRs from which containers get their addresses. */
@@ -69,8 +69,8 @@ const protocolsWithPorts: ReadonlyMap<string, Protocol> = new Map([
  */
 export function connectionsIn(
   records: readonly FlowRecordView[],
-  mesh: Pick<Mesh, "ranges" | "running" | "confinedHosts">,
-): readonly Connection[] {
+  mesh: Pick<SuggestionFacts, "ranges" | "running" | "confinedHosts">,
+): readonly ObservedConnection[] {
   const byReporter = Map.groupBy(records, ({ id }) => (mesh.confinedHosts.has(id) ? id : undefined));
   return [...byReporter].flatMap(([confinedReporter, reported]) => merge(reported, endReader(mesh, confinedReporter)));
 }
@@ -78,7 +78,7 @@ export function connectionsIn(
 /** Returns the names that containers have resolved. Only a container's own host can know them. */
 export function lookupsIn(
   records: readonly FlowRecordView[],
-  mesh: Pick<Mesh, "ranges" | "running" | "confinedHosts">,
+  mesh: Pick<SuggestionFacts, "ranges" | "running" | "confinedHosts">,
 ): readonly Lookup[] {
   const endOf = endReader(mesh, undefined);
   return records.flatMap(({ id, flows }) =>
@@ -90,17 +90,20 @@ export function lookupsIn(
   );
 }
 
-function merge(records: readonly FlowRecordView[], endOf: (end: FlowEndView) => End): readonly Connection[] {
+function merge(
+  records: readonly FlowRecordView[],
+  endOf: (end: FlowEndView) => ObservedEnd,
+): readonly ObservedConnection[] {
   // Most flows share a few ends, so each end is converted once and given a number. Ends that differ only in the field
   // `ended` get the same number.
-  const ends = new Map<string, readonly [End, number]>();
+  const ends = new Map<string, readonly [ObservedEnd, number]>();
   const numbers = new Map<string, number>();
   const numbered = (view: FlowEndView) =>
     getOrCreate(ends, JSON.stringify(view), () => {
       const end = endOf(view);
       return [end, getOrCreate(numbers, keyOf(end), () => numbers.size)] as const;
     });
-  const distinct = new Map<string, Connection>();
+  const distinct = new Map<string, ObservedConnection>();
   for (const flow of records.flatMap(({ flows }) => flows)) {
     if (flow.to.address === null) continue;
     const { protocol, port, lastMs } = flow;
@@ -123,7 +126,10 @@ function merge(records: readonly FlowRecordView[], endOf: (end: FlowEndView) => 
 /**
  * Returns a connection's protocol and port in the form that policies use, or undefined for a protocol without ports.
  */
-export function serviceOf({ protocol, port }: Pick<Connection, "protocol" | "port">): Service | undefined {
+export function policyPortOf({
+  protocol,
+  port,
+}: Pick<ObservedConnection, "protocol" | "port">): ProtocolPort | undefined {
   const known = protocolsWithPorts.get(protocol);
   return known === undefined || port === null ? undefined : { protocol: known, port };
 }
@@ -133,7 +139,7 @@ export function prefixesOf(ranges: readonly string[]): readonly Prefix[] {
 }
 
 /** Whether a selector can match the end as the peer of a connection. */
-export function isIdentified({ namespace, isInRange, isFloating }: End): boolean {
+export function isIdentified({ namespace, isInRange, isFloating }: ObservedEnd): boolean {
   return namespace !== undefined && isInRange && !isFloating;
 }
 
@@ -143,9 +149,9 @@ export function isIdentified({ namespace, isInRange, isFloating }: End): boolean
  * label would have to wait a week for the old flows to expire.
  */
 function endReader(
-  { ranges, running, confinedHosts }: Pick<Mesh, "ranges" | "running" | "confinedHosts">,
+  { ranges, running, confinedHosts }: Pick<SuggestionFacts, "ranges" | "running" | "confinedHosts">,
   confinedReporter: string | undefined,
-): (end: FlowEndView) => End {
+): (end: FlowEndView) => ObservedEnd {
   const prefixes = prefixesOf(ranges);
   const byName = new Map(running.map((container) => [`${container.host} ${container.name}`, container]));
   const claims = running.flatMap((container) => container.floating.map((address) => ({ address, container })));
@@ -163,7 +169,7 @@ function endReader(
     const { address } = end;
     const isInRange = address !== null && prefixes.some((prefix) => prefixContains(prefix, address));
     const floating = floatingHolderOf(end, isInRange);
-    const isUnlabelled = end.namespace !== undefined && Object.keys(identityOf(end)).length === 0;
+    const isUnlabelled = end.namespace !== undefined && Object.keys(serviceLabelsOf(end)).length === 0;
     const namesake = isUnlabelled ? byName.get(`${end.host} ${end.name}`) : undefined;
     const current = end.namespace === undefined ? floating : namesake;
     const isUnverified = confinedReporter !== undefined && (current ?? end).host !== confinedReporter;
@@ -171,7 +177,7 @@ function endReader(
   };
 }
 
-function keyOf({ type, address, name, namespace, labels = {} }: End): string {
+function keyOf({ type, address, name, namespace, labels = {} }: ObservedEnd): string {
   return JSON.stringify([
     type,
     address,

@@ -9,8 +9,8 @@ import { composeService } from "../../host/runtimes/container-labels.ts";
 import { entriesMax, parseEntry } from "../containers/allowlist.ts";
 import type { RunningContainer } from "./connections.ts";
 import type { Permission } from "./manifests.ts";
-import type { NamedPeer } from "./peers.ts";
-import { identityOf, type Workload } from "./services.ts";
+import type { DomainPeer } from "./peers.ts";
+import { serviceLabelsOf, type Workload } from "./services.ts";
 
 /** The names that a client has resolved, and the mesh's DNS domain. */
 export interface Naming {
@@ -23,7 +23,7 @@ export interface Naming {
  * service off from the remaining ones.
  */
 export function egressLabelOf(egress: readonly Permission[], naming: Naming): string | undefined {
-  const perPeer = egress.map((permission) => entriesOf(permission, naming));
+  const perPeer = egress.map((permission) => allowlistEntriesFor(permission, naming));
   if (perPeer.some(({ length }) => length === 0)) return undefined;
   const connected = [...new Set(perPeer.flat())];
   const entries = [...connected, ...unlistedNames(connected, naming)];
@@ -31,7 +31,7 @@ export function egressLabelOf(egress: readonly Permission[], naming: Naming): st
 }
 
 /** Returns the entries that allow a peer, or none if no entry can name it. Without services, they allow every protocol. */
-export function entriesOf({ peer, services }: Permission, naming: Naming): readonly string[] {
+export function allowlistEntriesFor({ peer, services }: Permission, naming: Naming): readonly string[] {
   // A port in an entry covers only TCP and UDP, so a peer with SCTP traffic is listed without ports.
   const needsAll = services.length === 0 || services.some(({ protocol }) => protocol === "SCTP");
   const ports = services.map(({ port }) => port).toSorted((a, b) => a - b);
@@ -54,7 +54,7 @@ export function unlistedNames(entries: readonly string[], { resolved }: Naming):
  * the record does not say which name the client used for a connection.
  */
 function targetsOf(
-  { workload, domainName, address, meshNames = [] }: NamedPeer,
+  { workload, domainName, address, meshNames = [] }: DomainPeer,
   { resolved, domain }: Naming,
 ): readonly string[] {
   // Append the mesh's domain to a name that contains a dot. Otherwise the label would read the name as a site on the
@@ -72,7 +72,7 @@ function targetsOf(
 function dnsNamesOf({ cluster, members }: Workload, resolved: Naming["resolved"]): readonly string[] {
   if (cluster !== undefined) return [];
   const running = members.filter((member): member is RunningContainer => "dnsNames" in member);
-  const service = identityOf(members[0] ?? {})[composeService]?.toLowerCase();
+  const service = serviceLabelsOf(members[0] ?? {})[composeService]?.toLowerCase();
   // If no container of the service is running, assume that the next one gets the previous one's names.
   const perContainer =
     running.length > 0

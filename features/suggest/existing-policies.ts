@@ -7,33 +7,34 @@ import type { Labels } from "../../api/policy-types.ts";
 import { spansOf } from "../policy/compiler/ports.ts";
 import { byPrecedence } from "../policy/compiler/subjects.ts";
 import type { Cluster } from "../policy/objects/cluster.ts";
-import { type Direction, directions, type Policy, type Rule } from "../policy/objects/policy.ts";
-import { namespaceOf } from "../policy/objects/read-objects.ts";
-import { type Selector, selectorOf, selects } from "../policy/objects/selector.ts";
-import type { Service } from "../policy/verdict.ts";
+import { type Direction, directions, type Policy, type PolicyRule } from "../policy/objects/policy.ts";
+import { buildNamespaceObject } from "../policy/objects/read-objects.ts";
+import { type PolicySelector, selectorOf, selects } from "../policy/objects/selector.ts";
+import type { ProtocolPort } from "../policy/verdict.ts";
 import { allowedPart, type Ceiling } from "./allowed-part.ts";
-import { lastPriority, namePolicyNameOf, type Subject } from "./manifests.ts";
-import type { NamedPeer } from "./peers.ts";
-import { areDisjoint, implies, maySelect, without, writtenForm } from "./selectors.ts";
+import { lastPriority, namePolicyNameOf, type SuggestionSubject } from "./manifests.ts";
+import type { DomainPeer } from "./peers.ts";
+import { areDisjoint, implies, maySelect, narrowSelector, writtenForm } from "./selectors.ts";
 import { distinctLabelsOf, type Workload } from "./services.ts";
 
 export type InForce = Pick<Cluster, "policies" | "namespaces" | "podRanges">;
 
-export interface FittedSubject extends Subject {
+export interface FittedSubject extends SuggestionSubject {
   /**
    * Returns the parts of a peer that a rule for this port may allow, which may be none. `limitedBy` has the ids of the
    * policies that took something away.
    */
   limit(
     direction: Direction,
-    peer: NamedPeer,
-    service: Service,
-  ): { readonly peers: readonly NamedPeer[]; readonly limitedBy: readonly string[] };
+    peer: DomainPeer,
+    service: ProtocolPort,
+  ): { readonly peers: readonly DomainPeer[]; readonly limitedBy: readonly string[] };
 }
 
 /** Chooses the name and the selector of each service's policies. */
 export function fitSubjects(workloads: readonly Workload[], inForce: InForce): ReadonlyMap<Workload, FittedSubject> {
-  const labelsOf = (namespace: string): Labels => inForce.namespaces.get(namespace) ?? namespaceOf(namespace).labels;
+  const labelsOf = (namespace: string): Labels =>
+    inForce.namespaces.get(namespace) ?? buildNamespaceObject(namespace).labels;
   const sorted = [...inForce.policies.values()].toSorted(byPrecedence);
   const taken = new Set(workloads.map(({ namespace, name }) => `${namespace}/suggested-${name}`));
   const fitOne = (workload: Workload): FittedSubject => {
@@ -65,8 +66,8 @@ export function fitSubjects(workloads: readonly Workload[], inForce: InForce): R
 }
 
 /** Returns the rules for a port. A named port may be any, so a rule with one counts only as far as it could deny. */
-function rulesFor({ protocol, port }: Service, rules: readonly Rule[]): readonly Rule[] {
-  return rules.flatMap((rule): Rule | [] => {
+function rulesFor({ protocol, port }: ProtocolPort, rules: readonly PolicyRule[]): readonly PolicyRule[] {
+  return rules.flatMap((rule): PolicyRule | [] => {
     if (spansOf(rule, protocol, []).some(({ first, last }) => first <= port && port <= last)) return rule;
     const mayDeny = rule.action !== "Accept" && rule.ports?.some((listed) => typeof listed.port === "string");
     return mayDeny ? { ...rule, action: "Deny" } : [];
@@ -77,7 +78,11 @@ function rulesFor({ protocol, port }: Service, rules: readonly Rule[]): readonly
  * Whether a service's policies may have this name, and so replace the policies that have it now. The NetworkPolicy
  * must be one for this service, and the ClusterNetworkPolicies must deny nothing.
  */
-function mayUseName(subject: Omit<Subject, "selector">, members: readonly Labels[], { policies }: InForce): boolean {
+function mayUseName(
+  subject: Omit<SuggestionSubject, "selector">,
+  members: readonly Labels[],
+  { policies }: InForce,
+): boolean {
   const replaced = policies.get(`${subject.namespace}/${subject.name}`);
   if (replaced !== undefined && !members.every((labels) => maySelect(replaced.subjects.pods, labels))) return false;
   const stem = `${namePolicyNameOf(subject)}.`;
@@ -90,7 +95,11 @@ function mayUseName(subject: Omit<Subject, "selector">, members: readonly Labels
  * Excludes the containers of other services' policies from a selector. A container could have the labels of both
  * services, and these policies would otherwise limit the rules of this one.
  */
-function withoutOthers(selector: Selector, members: readonly Labels[], policies: readonly Policy[]): Selector {
+function withoutOthers(
+  selector: PolicySelector,
+  members: readonly Labels[],
+  policies: readonly Policy[],
+): PolicySelector {
   const open = directions.filter(
     (direction) =>
       !policies.some(
@@ -103,16 +112,16 @@ function withoutOthers(selector: Selector, members: readonly Labels[], policies:
       : policy.tier === "Baseline" && policy[direction]?.some(({ action }) => action === "Deny");
   return policies
     .filter((policy) => open.some((direction) => mayDeny(policy, direction)))
-    .reduce((narrowed, { subjects }) => without(narrowed, subjects.pods, members) ?? narrowed, selector);
+    .reduce((narrowed, { subjects }) => narrowSelector(narrowed, subjects.pods, members) ?? narrowed, selector);
 }
 
 /** The existing policies that matter for one direction and port of a service. */
 interface Scope {
-  readonly selector: Selector;
+  readonly selector: PolicySelector;
   /** The policies for this direction that may select a container of `selector`, in order of precedence. */
   readonly policies: readonly Policy[];
   /** Returns a policy's rules for this direction and port. */
-  readonly rulesOf: (policy: Policy) => readonly Rule[];
+  readonly rulesOf: (policy: Policy) => readonly PolicyRule[];
 }
 
 /**
@@ -151,7 +160,7 @@ function ceilingsForNames(scope: Scope, id: string): readonly Ceiling[] {
     .filter(({ action }) => action === "Accept");
   const later = admin.filter((policy) => policy.priority === lastPriority && policy.id > id);
   // A Pass rule hands the connection to a tier that may deny it.
-  const strictly = (rule: Rule): Rule => (rule.action === "Pass" ? { ...rule, action: "Deny" } : rule);
+  const strictly = (rule: PolicyRule): PolicyRule => (rule.action === "Pass" ? { ...rule, action: "Deny" } : rule);
   return [
     ...ceilingsOf(scope).map((ceiling) => ({ ...ceiling, rules: [...accepting, ...ceiling.rules] })),
     ...later.map(

@@ -11,9 +11,9 @@ import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { HostPolicy } from "../policy/host-policy.ts";
 import { allowlistSuggestionOf } from "./allowlist-suggestion.ts";
-import type { Mesh } from "./connections.ts";
+import type { SuggestionFacts } from "./connections.ts";
 import { LatestLists, type LatestListsDeps } from "./latest-lists.ts";
-import { meshOf, type RecordsDeps, readRecords } from "./records.ts";
+import { type RecordsDeps, readRecords, suggestionFactsOf } from "./records.ts";
 import { suggestionOf } from "./suggestion.ts";
 
 interface Deps extends RecordsDeps, LatestListsDeps, Pick<FeatureContext, "members"> {
@@ -67,7 +67,7 @@ async function suggestAllowlists(
     const text = `no container with the name ${shown(container)} is running or was recorded on this host. weave flows --since 7d lists the recorded ones`;
     throw apiError("CONTAINER_UNKNOWN", text, { container });
   }
-  const mesh = meshOf(deps, deps.policy.preview([]).objects.podRanges, confinedHostsOf(deps));
+  const mesh = suggestionFactsOf(deps, deps.policy.preview([]).objects.podRanges, confinedHostsOf(deps));
   const suggestion = allowlistSuggestionOf({ ...record, flows }, lists ?? [], mesh);
   const incomplete = record.incomplete.map((reason) => `entries may be missing, because ${reason}`);
   if (lists === undefined && denying.length > 0)
@@ -88,7 +88,7 @@ function openedBy(name: string, { id, flows }: FlowRecordView, rows: readonly En
   return own.filter(({ from }) => from.name === name || isReplica(from.labels));
 }
 
-function confinedHostsOf({ members }: Deps): Mesh["confinedHosts"] {
+function confinedHostsOf({ members }: Deps): SuggestionFacts["confinedHosts"] {
   const confined = members().hosts.filter(({ terms }) => terms.networks !== undefined && terms.cluster === undefined);
   return new Map(confined.map(({ id, name }) => [id, name]));
 }

@@ -5,7 +5,7 @@
 import { type AllowlistOwner, allowlistName } from "../../api/allowlists.ts";
 import { setLatest } from "../../base/maps.ts";
 import type { AppliedAllowlist } from "../containers/allowlist.ts";
-import { type EndpointRow, idOf } from "../containers/endpoint-row.ts";
+import { type EndpointRow, visibleContainerId } from "../containers/endpoint-row.ts";
 import type { HostAllowlists } from "../containers/host-allowlists.ts";
 import type { EndpointsView } from "../feature.ts";
 
@@ -27,9 +27,9 @@ export class LatestLists {
       for (const row of removed) {
         const before = this.#ended.get(row.name);
         // A container loses its interfaces one by one, and each may bring the lists of another network.
-        const lists = [...(before?.id === idOf(row) ? before.lists : []), ...deps.lists.of([row])];
+        const lists = [...(before?.id === visibleContainerId(row) ? before.lists : []), ...deps.lists.of([row])];
         const distinct = new Map(lists.map((list) => [allowlistName(list), list]));
-        setLatest(this.#ended, row.name, { id: idOf(row), lists: [...distinct.values()] }, containersMax);
+        setLatest(this.#ended, row.name, { id: visibleContainerId(row), lists: [...distinct.values()] }, containersMax);
       }
     });
   }

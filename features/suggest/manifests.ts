@@ -1,12 +1,12 @@
 /** Writes the permissions of one service as a NetworkPolicy, and its DNS names as ClusterNetworkPolicies. Pure. */
 import type { ClusterProtocolObject, LabelSelector, PortObject } from "../../api/policy-types.ts";
 import type { Direction } from "../policy/objects/policy.ts";
-import { type PortRange, portRangesOf } from "../policy/port-ranges.ts";
-import type { Service } from "../policy/verdict.ts";
-import type { NamedPeer } from "./peers.ts";
+import { type ProtocolPortRange, portRangesOf } from "../policy/port-ranges.ts";
+import type { ProtocolPort } from "../policy/verdict.ts";
+import type { DomainPeer } from "./peers.ts";
 
 /** The name of a service's NetworkPolicy, and the containers that the service's policies select. */
-export interface Subject {
+export interface SuggestionSubject {
   readonly namespace: string;
   readonly name: string;
   readonly selector: LabelSelector;
@@ -14,11 +14,11 @@ export interface Subject {
 
 /** One peer that a service may communicate with, and all ports on which that traffic was recorded. */
 export interface Permission {
-  readonly peer: NamedPeer;
-  readonly services: readonly Service[];
+  readonly peer: DomainPeer;
+  readonly services: readonly ProtocolPort[];
 }
 
-export interface Manifest {
+export interface SuggestedManifest {
   readonly apiVersion: string;
   readonly kind: string;
   readonly metadata: { readonly name: string; readonly namespace?: string };
@@ -31,11 +31,14 @@ const itemsMax = 25;
 export const lastPriority = 1_000;
 
 /** Returns the name of a service's first ClusterNetworkPolicy. Further ones append `.2`, `.3` and so on. */
-export function namePolicyNameOf({ namespace, name }: Omit<Subject, "selector">): string {
+export function namePolicyNameOf({ namespace, name }: Omit<SuggestionSubject, "selector">): string {
   return `${name}.${namespace}`;
 }
 
-export function networkPolicyOf(subject: Subject, all: Readonly<Record<Direction, readonly Permission[]>>): Manifest {
+export function networkPolicyOf(
+  subject: SuggestionSubject,
+  all: Readonly<Record<Direction, readonly Permission[]>>,
+): SuggestedManifest {
   const rulesOn = (direction: Direction) =>
     byPorts(all[direction], ({ object }) => object).map(({ peers, ranges }) => ({
       [direction === "ingress" ? "from" : "to"]: peers,
@@ -60,7 +63,10 @@ export function networkPolicyOf(subject: Subject, all: Readonly<Record<Direction
  * Builds the ClusterNetworkPolicies that permit a service's DNS names. Their tier is Admin, because the service's
  * NetworkPolicy would refuse a connection before the Baseline tier is reached.
  */
-export function namePoliciesOf(subject: Subject, egress: readonly Permission[]): readonly Manifest[] {
+export function buildNamePolicies(
+  subject: SuggestionSubject,
+  egress: readonly Permission[],
+): readonly SuggestedManifest[] {
   const rules = byPorts(egress, ({ object, domainName }) => (object === undefined ? domainName : undefined)).flatMap(
     ({ peers, ranges }) =>
       chunksOf(peers).flatMap((domainNames) =>
@@ -85,7 +91,7 @@ export function namePoliciesOf(subject: Subject, egress: readonly Permission[]):
  * Groups peers into rules. Peers share a rule only if they have the same ports, because a rule permits all its ports to
  * all its peers.
  */
-function byPorts<Peer>(permissions: readonly Permission[], written: (peer: NamedPeer) => Peer | undefined) {
+function byPorts<Peer>(permissions: readonly Permission[], written: (peer: DomainPeer) => Peer | undefined) {
   const entries = permissions.flatMap(({ peer, services }) => {
     const value = written(peer);
     return value === undefined ? [] : { value, ranges: portRangesOf(services) };
@@ -96,11 +102,11 @@ function byPorts<Peer>(permissions: readonly Permission[], written: (peer: Named
   }));
 }
 
-function portOf({ protocol, port, last }: PortRange): PortObject {
+function portOf({ protocol, port, last }: ProtocolPortRange): PortObject {
   return { ...(protocol !== "TCP" && { protocol }), port, ...(last > port && { endPort: last }) };
 }
 
-function protocolOf({ protocol, port, last }: PortRange): ClusterProtocolObject {
+function protocolOf({ protocol, port, last }: ProtocolPortRange): ClusterProtocolObject {
   const destinationPort = last > port ? { range: { start: port, end: last } } : { number: port };
   return { [protocol.toLowerCase()]: { destinationPort } };
 }

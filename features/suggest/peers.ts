@@ -7,12 +7,12 @@ import type { LabelSelector, PeerObject } from "../../api/policy-types.ts";
 import { isWildcard, parseDomainPattern } from "../../base/domain-pattern.ts";
 import { familyOf, parseIp, prefixOf } from "../../base/ip.ts";
 import { isPublicAddress } from "../../base/public-address.ts";
-import { clusterLabel, hostLabel } from "../policy/objects/owner-labels.ts";
-import { type End, isIdentified, type Mesh, prefixesOf } from "./connections.ts";
+import { clusterLabel, hostLabelKey } from "../policy/objects/owner-labels.ts";
+import { isIdentified, type ObservedEnd, prefixesOf, type SuggestionFacts } from "./connections.ts";
 import type { Workload } from "./services.ts";
 import { visitorsBlock } from "./visitors.ts";
 
-export interface NamedPeer {
+export interface DomainPeer {
   /** A description of the peer for users to read. */
   readonly text: string;
   /**
@@ -43,14 +43,14 @@ export interface PeerContext {
    * The end of the connection that belongs to `subject`, the service that gets the policy. Clients outside the mesh are
    * recorded without an address, so they are assumed to have this end's address family.
    */
-  readonly own: End;
-  readonly remote: End;
+  readonly own: ObservedEnd;
+  readonly remote: ObservedEnd;
   /** The service that the connection's other end belongs to, if any. */
   readonly workload: Workload | undefined;
-  readonly mesh: Pick<Mesh, "ranges" | "givenNames">;
+  readonly mesh: Pick<SuggestionFacts, "ranges" | "givenNames">;
 }
 
-export function peerOf({ subject, own, remote, workload, mesh }: PeerContext): NamedPeer | UnnamedPeer {
+export function peerOf({ subject, own, remote, workload, mesh }: PeerContext): DomainPeer | UnnamedPeer {
   const { ranges, givenNames } = mesh;
   if (remote.address === null) {
     const ipBlock = visitorsBlock(own, familyOf(own.address ?? ""), ranges);
@@ -93,7 +93,7 @@ function isDomainName(text: string): boolean {
   return parseDomainPattern(text) === text && !isWildcard(text) && text.includes(".");
 }
 
-function selecting(workload: Workload, subject: Workload): NamedPeer {
+function selecting(workload: Workload, subject: Workload): DomainPeer {
   const { namespace, name } = workload;
   const isNear = namespace === subject.namespace && workload.cluster === subject.cluster;
   const podSelector = withOwnerRequired(workload, subject);
@@ -112,5 +112,5 @@ function withOwnerRequired({ cluster, selector }: Workload, subject: Workload): 
   if (cluster) return { ...selector, matchLabels: { ...selector.matchLabels, [clusterLabel]: cluster } };
   if (subject.cluster === undefined) return selector;
   const { matchExpressions = [] } = selector;
-  return { ...selector, matchExpressions: [...matchExpressions, { key: hostLabel, operator: "Exists" }] };
+  return { ...selector, matchExpressions: [...matchExpressions, { key: hostLabelKey, operator: "Exists" }] };
 }

@@ -3,8 +3,8 @@ import type { FlowRecordsView } from "../../api/mesh-map.ts";
 import { pushAll } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
-import { isContainer, podOf, uidOf } from "../policy/mesh-objects.ts";
-import { connectionsIn, lookupsIn, type Mesh, type RunningContainer } from "./connections.ts";
+import { buildPodObject, isContainer, uidOf } from "../policy/mesh-objects.ts";
+import { connectionsIn, lookupsIn, type RunningContainer, type SuggestionFacts } from "./connections.ts";
 
 export interface RecordsDeps {
   readonly directory: Pick<DirectoryView, "all">;
@@ -17,9 +17,13 @@ export interface RecordsDeps {
 }
 
 /** Fetches the records of all hosts, and merges them into connections. `ranges` are the mesh's CIDRs. */
-export async function readRecords(deps: RecordsDeps, ranges: readonly string[], confinedHosts: Mesh["confinedHosts"]) {
+export async function readRecords(
+  deps: RecordsDeps,
+  ranges: readonly string[],
+  confinedHosts: SuggestionFacts["confinedHosts"],
+) {
   const { hosts } = await deps.records();
-  const mesh = meshOf(deps, ranges, confinedHosts);
+  const mesh = suggestionFactsOf(deps, ranges, confinedHosts);
   return {
     ...mesh,
     hosts: hosts.map(({ flows: _flows, ...host }) => host),
@@ -29,7 +33,11 @@ export async function readRecords(deps: RecordsDeps, ranges: readonly string[], 
 }
 
 /** Returns the present facts that describe the ends of recorded connections. */
-export function meshOf(deps: RecordsDeps, ranges: readonly string[], confinedHosts: Mesh["confinedHosts"]): Mesh {
+export function suggestionFactsOf(
+  deps: RecordsDeps,
+  ranges: readonly string[],
+  confinedHosts: SuggestionFacts["confinedHosts"],
+): SuggestionFacts {
   const givenNames = givenNamesOf(deps, confinedHosts);
   return { domain: deps.domain, ranges, running: runningContainers(deps), givenNames, confinedHosts };
 }
@@ -39,7 +47,7 @@ function runningContainers({ directory, domain }: RecordsDeps): readonly Running
   const entries = [...directory.all()].filter((entry) => isContainer(entry) || entry.asPod !== undefined);
   return [...Map.groupBy(entries, ({ host, id }) => uidOf(host, id)).values()].flatMap((interfaces) => {
     const { name, id, hostId, asPod, cluster } = interfaces[0] as DirectoryEntry;
-    const pod = podOf(interfaces);
+    const pod = buildPodObject(interfaces);
     if (pod === undefined) return [];
     return {
       type: "container",
@@ -58,7 +66,7 @@ function runningContainers({ directory, domain }: RecordsDeps): readonly Running
 
 function givenNamesOf(
   { directory, domain, routeNames }: RecordsDeps,
-  confinedHosts: Mesh["confinedHosts"],
+  confinedHosts: SuggestionFacts["confinedHosts"],
 ): ReadonlyMap<string, readonly string[]> {
   const names = new Map<string, string[]>();
   for (const entry of directory.all().filter(({ kind }) => kind === "name")) {

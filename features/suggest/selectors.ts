@@ -4,23 +4,23 @@
  */
 import type { LabelSelector, Labels } from "../../api/policy-types.ts";
 import { hiddenValue } from "../../base/labels.ts";
-import { type Selector, selectorOf, selects } from "../policy/objects/selector.ts";
+import { type PolicySelector, selectorOf, selects } from "../policy/objects/selector.ts";
 
-type Requirement = Selector["requirements"][number];
+type Requirement = PolicySelector["requirements"][number];
 
 const opposites = { In: "NotIn", NotIn: "In", Exists: "DoesNotExist", DoesNotExist: "Exists" } as const;
 
 /** Whether `outer` selects everything that `inner` selects. */
-export function implies(inner: Selector, outer: Selector): boolean {
+export function implies(inner: PolicySelector, outer: PolicySelector): boolean {
   return outer.requirements.every((requirement) => requires(inner, requirement));
 }
 
-export function areDisjoint(a: Selector, b: Selector): boolean {
+export function areDisjoint(a: PolicySelector, b: PolicySelector): boolean {
   return b.requirements.some((requirement) => requires(a, oppositeOf(requirement)));
 }
 
 /** Returns a selector for the labels that both select. It is `a` itself if `b` adds nothing. */
-export function intersection(a: Selector, b: Pick<Selector, "requirements">): Selector {
+export function intersection(a: PolicySelector, b: Pick<PolicySelector, "requirements">): PolicySelector {
   const added = b.requirements.filter((requirement) => !requires(a, requirement));
   return added.length === 0 ? a : selectorOf(writtenForm({ requirements: [...a.requirements, ...added] }));
 }
@@ -29,7 +29,11 @@ export function intersection(a: Selector, b: Pick<Selector, "requirements">): Se
  * Narrows `selector` until it is disjoint from `excluded`, but still selects all of `kept`. Returns undefined if no
  * single requirement does that.
  */
-export function without(selector: Selector, excluded: Selector, kept: readonly Labels[]): Selector | undefined {
+export function narrowSelector(
+  selector: PolicySelector,
+  excluded: PolicySelector,
+  kept: readonly Labels[],
+): PolicySelector | undefined {
   if (areDisjoint(selector, excluded)) return selector;
   return excluded.requirements
     .map((requirement) => intersection(selector, { requirements: [oppositeOf(requirement)] }))
@@ -37,7 +41,7 @@ export function without(selector: Selector, excluded: Selector, kept: readonly L
 }
 
 /** Whether the selector matches the labels, or might once their hidden values are published. */
-export function maySelect(selector: Selector, labels: Labels): boolean {
+export function maySelect(selector: PolicySelector, labels: Labels): boolean {
   return [...Map.groupBy(selector.requirements, ({ key }) => key)].every(([key, requirements]) => {
     const part = { ...selector, requirements };
     if (labels[key] !== hiddenValue) return selects(part, labels);
@@ -48,7 +52,7 @@ export function maySelect(selector: Selector, labels: Labels): boolean {
 }
 
 /** Returns the selector as a manifest has it. */
-export function writtenForm({ requirements }: Pick<Selector, "requirements">): LabelSelector {
+export function writtenForm({ requirements }: Pick<PolicySelector, "requirements">): LabelSelector {
   const labels = new Map<string, string>();
   const expressions = new Map<string, Requirement>();
   for (const requirement of requirements) {
@@ -77,7 +81,7 @@ function oppositeOf(requirement: Requirement): Requirement {
   return { ...requirement, operator: opposites[requirement.operator] };
 }
 
-function requires({ requirements }: Selector, wanted: Requirement): boolean {
+function requires({ requirements }: PolicySelector, wanted: Requirement): boolean {
   return requirements.some((requirement) => requirement.key === wanted.key && entails(requirement, wanted));
 }
 

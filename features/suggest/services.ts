@@ -9,7 +9,7 @@ import { isLabelValue, isNamespace } from "../../base/labels.ts";
 import { compare } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { composeProject, composeService } from "../../host/runtimes/container-labels.ts";
-import { hostLabel } from "../policy/objects/owner-labels.ts";
+import { hostLabelKey } from "../policy/objects/owner-labels.ts";
 
 /** The containers of one policy domain and namespace that have the same identifying labels. */
 export interface Workload {
@@ -52,7 +52,7 @@ const partKeys = ["app.kubernetes.io/instance", "app.kubernetes.io/component", "
  * service and project. No other label counts, because any of them may change with each run, like the number of a CI
  * job. A selector with such a label would leave the next run unrestricted.
  */
-export function identityOf({ labels = {} }: Pick<FlowEndView, "labels">): Labels {
+export function serviceLabelsOf({ labels = {} }: Pick<FlowEndView, "labels">): Labels {
   // Skip invalid values. They come from another host, and a single one would make the whole suggested file invalid.
   const isUsable = (key: string) => Object.hasOwn(labels, key) && isLabelValue(labels[key] as string);
   const keys = Object.hasOwn(labels, composeService)
@@ -70,7 +70,7 @@ export function identityOf({ labels = {} }: Pick<FlowEndView, "labels">): Labels
  * Returns the cluster of a recorded pod, "" if that cluster has no name, or undefined if the end is not a pod. A pod is
  * recognized by `namespaceLabels`, which only pods have.
  */
-export function clusterOf({ cluster, namespaceLabels }: FlowEndView): string | undefined {
+export function recordedCluster({ cluster, namespaceLabels }: FlowEndView): string | undefined {
   return cluster ?? (namespaceLabels === undefined ? undefined : "");
 }
 
@@ -98,8 +98,8 @@ export function workloadsOf(
   for (const end of ends) {
     const { namespace } = end;
     const confinedHost = confinedHosts.get(end.host ?? "");
-    const cluster = clusterOf(end);
-    const identity = identityOf(end);
+    const cluster = recordedCluster(end);
+    const identity = serviceLabelsOf(end);
     if (namespace === undefined || !isNamespace(namespace) || Object.keys(identity).length === 0) continue;
     if (cluster !== undefined && (confinedHost !== undefined || !isLabelValue(cluster))) continue;
     // No selector can name a host that has no name.
@@ -148,13 +148,13 @@ function workloadsIn(groups: readonly Group[]): readonly (readonly [Group, Workl
 function withHosts(selector: LabelSelector, group: Group, confined: readonly Group[]): LabelSelector {
   const { matchLabels = {}, matchExpressions = [] } = selector;
   if (group.confinedHost !== undefined)
-    return { ...selector, matchLabels: { ...matchLabels, [hostLabel]: group.confinedHost } };
+    return { ...selector, matchLabels: { ...matchLabels, [hostLabelKey]: group.confinedHost } };
   const isMatched = ({ labels = {} }: FlowEndView) =>
     Object.entries(matchLabels).every(([key, value]) => labels[key] === value);
   const matched = confined.filter(({ members }) => members.some(isMatched));
   if (matched.length === 0) return selector;
   const values = [...new Set(matched.flatMap(({ confinedHost }) => confinedHost ?? []))].toSorted();
-  return { ...selector, matchExpressions: [...matchExpressions, { key: hostLabel, operator: "NotIn", values }] };
+  return { ...selector, matchExpressions: [...matchExpressions, { key: hostLabelKey, operator: "NotIn", values }] };
 }
 
 /** Finds the names and selectors that tell these groups apart by their labels. */

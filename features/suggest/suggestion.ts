@@ -11,17 +11,17 @@ import { compare, pushAll } from "../../base/lists.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { resolverPort } from "../policy/compiler/frame.ts";
 import { type Direction, selectsPod } from "../policy/objects/policy.ts";
-import { namespaceOf } from "../policy/objects/read-objects.ts";
-import type { Service } from "../policy/verdict.ts";
-import { type Connection, type Lookup, type Mesh, serviceOf } from "./connections.ts";
+import { buildNamespaceObject } from "../policy/objects/read-objects.ts";
+import type { ProtocolPort } from "../policy/verdict.ts";
+import { type Lookup, type ObservedConnection, policyPortOf, type SuggestionFacts } from "./connections.ts";
 import { egressLabelOf, type Naming } from "./egress-label.ts";
 import { type FittedSubject, fitSubjects, type InForce } from "./existing-policies.ts";
-import { type Manifest, namePoliciesOf, networkPolicyOf, type Permission } from "./manifests.ts";
-import { type NamedPeer, peerOf, type UnnamedPeer } from "./peers.ts";
-import { clusterOf, distinctLabelsOf, type Workload, workloadsOf } from "./services.ts";
+import { buildNamePolicies, networkPolicyOf, type Permission, type SuggestedManifest } from "./manifests.ts";
+import { type DomainPeer, peerOf, type UnnamedPeer } from "./peers.ts";
+import { distinctLabelsOf, recordedCluster, type Workload, workloadsOf } from "./services.ts";
 
-export interface SuggestionInput extends Mesh {
-  readonly connections: readonly Connection[];
+export interface SuggestionInput extends SuggestionFacts {
+  readonly connections: readonly ObservedConnection[];
   readonly lookups: readonly Lookup[];
   /** The namespace for which to suggest policies. Undefined means all namespaces. */
   readonly namespace: string | undefined;
@@ -32,8 +32,8 @@ export interface SuggestionInput extends Mesh {
 /** A connection as one of its ends sees it. */
 interface Use {
   readonly direction: Direction;
-  readonly connection: Connection;
-  readonly peer: NamedPeer | UnnamedPeer;
+  readonly connection: ObservedConnection;
+  readonly peer: DomainPeer | UnnamedPeer;
 }
 
 /**
@@ -82,7 +82,7 @@ export function suggestionOf(input: SuggestionInput): Omit<PolicySuggestionView,
     const resolved = new Set(lookupsBy.get(subject)?.map(({ name }) => name));
     return serviceViewOf(subject, fit, uses.get(subject) ?? [], { resolved, domain });
   });
-  const isUnlabelled = (end: FlowEndView) => isAskedFor(end) && clusterOf(end) === cluster && !workloads.has(end);
+  const isUnlabelled = (end: FlowEndView) => isAskedFor(end) && recordedCluster(end) === cluster && !workloads.has(end);
   return {
     cluster: cluster ?? null,
     services,
@@ -108,7 +108,7 @@ function refuseUnreadable(subjects: readonly Workload[], { policies }: InForce):
  * Whether a connection is a query of Docker's resolver, which is left out of suggestions. It needs no egress rule, and
  * listing its server in `weave.egress` would let the container send queries for any name.
  */
-export function isResolverQuery({ from, to, protocol, port }: Connection): boolean {
+export function isResolverQuery({ from, to, protocol, port }: ObservedConnection): boolean {
   return port === resolverPort && protocol !== "sctp" && (from.resolvers ?? []).some((server) => server === to.address);
 }
 
@@ -131,7 +131,7 @@ function serviceViewOf(
     namespace: subject.namespace,
     name: subject.name,
     hosts: [...new Set(subject.members.flatMap(({ host }) => host ?? []))].toSorted(),
-    manifests: [networkPolicyOf(fit, permitted), ...namePoliciesOf(fit, egress.permitted)],
+    manifests: [networkPolicyOf(fit, permitted), ...buildNamePolicies(fit, egress.permitted)],
     blocks: Object.fromEntries(Array.from(textsByBlock, ([cidr, same]) => [cidr, joined(same)])),
     names,
     egressLabel:
@@ -149,7 +149,7 @@ function permissionsOf(subject: Workload, fit: FittedSubject, uses: readonly Use
   const sorted = uses
     .filter((use) => use.direction === direction)
     .toSorted((a, b) => serviceRank(a) - serviceRank(b) || compareUses(a, b));
-  const permitted = new Map<string, { readonly peer: NamedPeer; readonly services: Service[] }>();
+  const permitted = new Map<string, { readonly peer: DomainPeer; readonly services: ProtocolPort[] }>();
   const granted = new Set<string>();
   const omitted = new Map<string, OmittedConnectionView>();
   const limitedBy = new Set<string>();
@@ -157,7 +157,7 @@ function permissionsOf(subject: Workload, fit: FittedSubject, uses: readonly Use
   const leftToOthers: Permission[] = [];
   let bytes = 0;
   /** Adds the rule for a port, as far as the existing policies and the size limits let it. */
-  const permit = (peer: NamedPeer, service: Service): OmittedConnectionView["reason"] | undefined => {
+  const permit = (peer: DomainPeer, service: ProtocolPort): OmittedConnectionView["reason"] | undefined => {
     const limited = fit.limit(direction, peer, service);
     for (const id of limited.limitedBy) limitedBy.add(id);
     if (limited.peers.length === 0) {
@@ -180,7 +180,7 @@ function permissionsOf(subject: Workload, fit: FittedSubject, uses: readonly Use
     const key = `${keyOf(peer)} ${protocol} ${port}`;
     const omit = (reason: OmittedConnectionView["reason"]) =>
       getOrCreate(omitted, key, () => ({ direction, peer: peer.text, protocol, port, reason }));
-    const service = serviceOf(connection);
+    const service = policyPortOf(connection);
     if (granted.has(key)) continue;
     if (outcome !== "answered") omit(outcome);
     else if ("reason" in peer) omit(peer.reason);
@@ -199,7 +199,7 @@ function permissionsOf(subject: Workload, fit: FittedSubject, uses: readonly Use
   };
 }
 
-function keyOf(peer: NamedPeer | UnnamedPeer): string {
+function keyOf(peer: DomainPeer | UnnamedPeer): string {
   return JSON.stringify("reason" in peer ? peer.text : [peer.object, peer.domainName]);
 }
 
@@ -207,7 +207,7 @@ function keyOf(peer: NamedPeer | UnnamedPeer): string {
  * Adds TCP port 53 to a pod's permission for UDP port 53. A resolver retries over TCP when a response is too long (RFC
  * 7766), which may not have happened during the recording.
  */
-function withRetries(service: Service, { cluster }: Workload): readonly Service[] {
+function withRetries(service: ProtocolPort, { cluster }: Workload): readonly ProtocolPort[] {
   const isDns = cluster !== undefined && service.protocol === "UDP" && service.port === resolverPort;
   return isDns ? [service, { ...service, protocol: "TCP" }] : [service];
 }
@@ -234,10 +234,10 @@ function otherPoliciesOn(
   services: readonly SuggestedServiceView[],
   { policies, namespaces }: SuggestionInput["inForce"],
 ): readonly string[] {
-  const manifests = services.flatMap((service) => service.manifests as readonly Manifest[]);
+  const manifests = services.flatMap((service) => service.manifests as readonly SuggestedManifest[]);
   const replaced = new Set(manifests.map(({ metadata }) => policyIdOf(metadata)));
   const known = new Map([
-    ...subjects.map(({ namespace }) => [namespace, namespaceOf(namespace).labels] as const),
+    ...subjects.map(({ namespace }) => [namespace, buildNamespaceObject(namespace).labels] as const),
     ...namespaces,
   ]);
   const pods = subjects.flatMap((subject) =>

@@ -16,7 +16,7 @@ import {
 import { areSameItems, maxOf } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
 import { type Millis, never } from "../../base/time.ts";
-import { noUplinks, type Uplink, type Uplinks } from "../../host/underlay/uplinks.ts";
+import { type DiscoveredUplinks, noUplinks, type Uplink } from "../../host/underlay/uplinks.ts";
 import type { TcpTransport } from "../../mesh/tcp.ts";
 import type { FeatureContext } from "../feature.ts";
 import { type ChoiceInput, type ChoiceOutput, UplinkChoice } from "./choice.ts";
@@ -32,7 +32,7 @@ const retiredForMs: Millis = 180_000;
 /**
  * A sign of life from a member. `address` is where this host sends its packets for that member, which may be a proxy.
  */
-export interface Answer {
+export interface LivenessReply {
   readonly address: string;
   readonly at: Millis;
   readonly isProxied?: boolean;
@@ -43,7 +43,7 @@ export interface FamilyParts
     Pick<UplinksPlatform, "probeWitnesses"> {
   readonly transport: Pick<TcpTransport, "probe">;
   /** `answers` and `witnesses` are not filtered: they cover both IP families, and addresses behind any route. */
-  answers(): readonly Answer[];
+  answers(): readonly LivenessReply[];
   witnesses(): readonly Witness[];
   /** Reads the kernel's routes again if needed, and resolves when `setUplinks` has the result. Never rejects. */
   refresh(): Promise<void>;
@@ -65,7 +65,7 @@ export class FamilyUplinks {
   readonly #parts: FamilyParts;
   readonly #choice: UplinkChoice<Witness>;
   readonly #storeKey: string;
-  #found: Uplinks = noUplinks;
+  #found: DiscoveredUplinks = noUplinks;
   #inUse: string | undefined;
   #storedBackup: string;
   #retired: { readonly device: string; readonly until: Millis } | undefined;
@@ -84,7 +84,7 @@ export class FamilyUplinks {
     this.#choice = new UplinkChoice(deps, this.#storedBackup || undefined);
   }
 
-  get found(): Uplinks {
+  get found(): DiscoveredUplinks {
     return this.#found;
   }
 
@@ -96,8 +96,8 @@ export class FamilyUplinks {
     return this.#probeCount > 0 || this.#backup() !== undefined;
   }
 
-  setUplinks(found: Uplinks): void {
-    const devicesOf = ({ uplinks }: Uplinks) => uplinks.map(({ device }) => device);
+  setUplinks(found: DiscoveredUplinks): void {
+    const devicesOf = ({ uplinks }: DiscoveredUplinks) => uplinks.map(({ device }) => device);
     const hasChanged = !areSameItems(devicesOf(found), devicesOf(this.#found));
     this.#found = found;
     if (hasChanged) {
@@ -186,7 +186,7 @@ export class FamilyUplinks {
    */
   #heardAt(): Millis {
     const exempt = this.#exempt();
-    const counts = ({ address, isProxied }: Answer) =>
+    const counts = ({ address, isProxied }: LivenessReply) =>
       this.#isOutside(exempt, address) || (isProxied === true && this.#backup() === undefined);
     return maxOf(
       this.#parts

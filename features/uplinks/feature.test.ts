@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { Revision } from "../../base/input.ts";
 import type { ToProcess } from "../../datapath/process-messages.ts";
-import { type Uplinks as Found, noUplinks } from "../../host/underlay/uplinks.ts";
+import { type DiscoveredUplinks, noUplinks } from "../../host/underlay/uplinks.ts";
 import type { FeatureContext } from "../feature.ts";
 import { home, TestMesh } from "../testing/test-mesh.ts";
 import { Uplinks, type UplinksParts } from "./feature.ts";
@@ -12,7 +12,7 @@ import { StoredWitnesses } from "./witnesses.ts";
 const member = "203.0.113.9";
 const wifi = { device: "wlan0", index: 2, addresses: ["192.168.1.2"] };
 const modem = { device: "wwan0", index: 3, addresses: ["198.51.100.7"] };
-const both: Found = { uplinks: [wifi, modem], exempt: [] };
+const both: DiscoveredUplinks = { uplinks: [wifi, modem], exempt: [] };
 
 /** A host with Wi-Fi and a modem. Its only member answers through every interface in `working`. */
 async function twoUplinks() {
@@ -21,7 +21,7 @@ async function twoUplinks() {
   const routes = new Revision();
   const listeners = new Map<string, () => void>();
   const host = {
-    found: both as Found | Error,
+    found: both as DiscoveredUplinks | Error,
     working: new Set([wifi.index, modem.index]),
     /** The interface that the datapath process was told to use as a backup, or 0. */
     backup: 0,
@@ -75,7 +75,7 @@ async function twoUplinks() {
     listeners.get("neighbour-down")?.();
     await wait(works ? 40 : 10);
   };
-  const setRoutes = (found: Found | Error) => {
+  const setRoutes = (found: DiscoveredUplinks | Error) => {
     host.found = found;
     routes.advance();
   };

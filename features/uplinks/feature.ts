@@ -22,7 +22,7 @@ import type { Egress } from "../../mesh/egress.ts";
 import type { TcpNeighbour } from "../../mesh/mesh-types.ts";
 import type { TcpTransport } from "../../mesh/tcp.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
-import { type Answer, FamilyUplinks, type Steering } from "./family.ts";
+import { FamilyUplinks, type LivenessReply, type Steering } from "./family.ts";
 import type { UplinksPlatform } from "./platform.ts";
 import { distinct, StoredWitnesses, type Witness } from "./witnesses.ts";
 
@@ -51,7 +51,7 @@ export interface UplinksParts {
   /** Returns the peer addresses that the user told the router to connect to. */
   targets(): Iterable<string>;
   /** The latest answer on each direct path of the datapath process. */
-  echoes(): readonly Answer[];
+  echoes(): readonly LivenessReply[];
   /** Retries failed control connections, because members may be reachable after a change of uplink. */
   redial(): void;
   /** Sets the addresses of this host that the router must not advertise to peers. */
@@ -228,7 +228,7 @@ export class Uplinks implements Feature, Egress {
     });
   }
 
-  #answers(): readonly Answer[] {
+  #answers(): readonly LivenessReply[] {
     const connections = this.#parts.neighbours().map(({ remote, heardAt, tunnel }) => ({
       address: remote.host,
       at: heardAt,

@@ -11,9 +11,9 @@
 
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Millis, never } from "../../base/time.ts";
-import { bounded, type Description } from "./description.ts";
+import { bounded, type HostDescription } from "./description.ts";
 import type { SurveyDeps, SurveyOutput } from "./survey-types.ts";
-import { type Answer, boxKeyBytes, encodeDescription, encodeMessage, type Question } from "./wire.ts";
+import { boxKeyBytes, encodeDescription, encodeSurveyMessage, type SurveyAnswer, type SurveyQuery } from "./wire.ts";
 
 const freshMs: Millis = 250;
 /** How long to wait for the router to describe this host. By then the requester has repeated its question. */
@@ -21,14 +21,14 @@ const patienceMs: Millis = 5_000;
 
 interface Own {
   readonly at: Millis;
-  readonly description: Description;
+  readonly description: HostDescription;
   readonly sentTo: Set<PeerKey>;
 }
 
 export class Answers {
   readonly #deps: SurveyDeps;
   #own: Own | undefined;
-  readonly #waiting = new Map<PeerKey, { readonly question: Question; readonly at: Millis }>();
+  readonly #waiting = new Map<PeerKey, { readonly question: SurveyQuery; readonly at: Millis }>();
   /** The earliest time to request another description. */
   #describeAt: Millis = Number.NEGATIVE_INFINITY;
 
@@ -40,12 +40,12 @@ export class Answers {
     for (const key of this.#waiting.keys()) if (!present.has(key)) this.#waiting.delete(key);
   }
 
-  asked(now: Millis, requester: PeerKey, question: Question): readonly SurveyOutput[] {
+  asked(now: Millis, requester: PeerKey, question: SurveyQuery): readonly SurveyOutput[] {
     this.#waiting.set(requester, { question, at: now });
     return this.advance(now);
   }
 
-  describe(now: Millis, description: Description): readonly SurveyOutput[] {
+  describe(now: Millis, description: HostDescription): readonly SurveyOutput[] {
     this.#own = { at: now, description: bounded(description), sentTo: new Set() };
     this.#describeAt = now + freshMs;
     return this.advance(now);
@@ -69,11 +69,11 @@ export class Answers {
     return due.map(([to, { question }]) => {
       this.#waiting.delete(to);
       sentTo.add(to);
-      return { kind: "unicast", to, payload: encodeMessage(this.#answerTo(to, question, description)) };
+      return { kind: "unicast", to, payload: encodeSurveyMessage(this.#answerTo(to, question, description)) };
     });
   }
 
-  #answerTo(requester: PeerKey, { nonce, key }: Question, own: Description): Answer {
+  #answerTo(requester: PeerKey, { nonce, key }: SurveyQuery, own: HostDescription): SurveyAnswer {
     const { crypto, random, isAdmin, isConfined } = this.#deps;
     const shown = {
       ...own,

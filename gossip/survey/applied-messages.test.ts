@@ -5,12 +5,18 @@ import { type RecordVersionView, recordKeyLengthMax, recordSets } from "../../ap
 import { latin1Decode } from "../../base/bytes.ts";
 import { seededRandom } from "../../base/random.ts";
 import { never } from "../../base/time.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { realCrypto as crypto } from "../../crypto/primitives.ts";
 import { payloadBytesMax } from "../gossip-types.ts";
 import { Survey } from "./survey.ts";
 import type { AppliedOutcome, SurveyOutput } from "./survey-types.ts";
-import { decodeMessage, decodeReasons, encodeMessage, encodeReasons, recordsPerQuestionMax } from "./wire.ts";
+import {
+  decodeReasons,
+  decodeSurveyMessage,
+  encodeReasons,
+  encodeSurveyMessage,
+  recordsPerQuestionMax,
+} from "./wire.ts";
 
 const record: RecordVersionView = { set: "members", key: "admin/a", epoch: 0, version: 1_800_000_000_000 };
 const failed: AppliedOutcome = { state: "failed", reasons: ["cannot update the rules of secret-db"] };
@@ -19,7 +25,7 @@ const header = { nonce: new Uint8Array(24), key: new Uint8Array(32) };
 /** The other hosts recognize `admin` as their admin, and `member` is confined. */
 function hostsOf() {
   const hostOf = (seed: number) => {
-    const identity = identityOf(crypto, seededRandom(seed).bytes(32));
+    const identity = deriveIdentity(crypto, seededRandom(seed).bytes(32));
     const isAdmin = (host: string): boolean => host === admin.key;
     const deps = { crypto, random: seededRandom(100 + seed), isAdmin, isConfined: (host: string) => !isAdmin(host) };
     return { key: identity.key, survey: new Survey(deps, identity) };
@@ -91,7 +97,7 @@ test("a member's flood of questions is limited, and does not keep the admin from
 
 describe("the wire", () => {
   const encodeQuestion = (records: readonly object[]) =>
-    encodeMessage({ kind: "appliedQuestion", ...header, records: records as RecordVersionView[] });
+    encodeSurveyMessage({ kind: "appliedQuestion", ...header, records: records as RecordVersionView[] });
 
   test("any versions survive encoding", () => {
     const aRecord = fc.record({
@@ -102,7 +108,7 @@ describe("the wire", () => {
     });
     fc.assert(
       fc.property(fc.array(aRecord), (records) => {
-        expect(decodeMessage(encodeQuestion(records))).toEqual({
+        expect(decodeSurveyMessage(encodeQuestion(records))).toEqual({
           kind: "appliedQuestion",
           ...header,
           records,
@@ -115,7 +121,7 @@ describe("the wire", () => {
   test("the largest question fits into a unicast", () => {
     const longest = { ...record, key: "k".repeat(recordKeyLengthMax) };
     const bytes = encodeQuestion(Array.from({ length: recordsPerQuestionMax }, () => longest));
-    expect(decodeMessage(bytes)).toBeDefined();
+    expect(decodeSurveyMessage(bytes)).toBeDefined();
     expect(bytes.length).toBeLessThan(payloadBytesMax);
   });
 
@@ -127,7 +133,7 @@ describe("the wire", () => {
     ["a version that is not a number", [{ ...record, version: Number.NaN }]],
     ["a negative version", [{ ...record, version: -1 }]],
   ])("a question with %s is refused", (_, records) => {
-    expect(decodeMessage(encodeQuestion(records))).toBeUndefined();
+    expect(decodeSurveyMessage(encodeQuestion(records))).toBeUndefined();
   });
 
   test.each([
@@ -140,12 +146,12 @@ describe("the wire", () => {
 
   test("an unknown state counts as pending", () => {
     const answer = { kind: "appliedAnswer", ...header, state: "unreachable", reasons: new Uint8Array() } as const;
-    expect(decodeMessage(encodeMessage(answer as never))).toMatchObject({ state: "pending" });
+    expect(decodeSurveyMessage(encodeSurveyMessage(answer as never))).toMatchObject({ state: "pending" });
   });
 
   test("no forged reasons make the requester throw", () => {
     const { admin, target } = hostsOf();
-    const question = decodeMessage(ask(admin, target));
+    const question = decodeSurveyMessage(ask(admin, target));
     const nonce = question?.kind === "appliedQuestion" ? question.nonce : expect.fail("no question");
     const aKey = fc.oneof(
       fc.constantFrom(new Uint8Array(), header.key),
@@ -153,7 +159,7 @@ describe("the wire", () => {
     );
     fc.assert(
       fc.property(aKey, fc.uint8Array({ minLength: 1, maxLength: 40 }), (key, reasons) => {
-        const forged = encodeMessage({ kind: "appliedAnswer", nonce, state: "applied", key, reasons });
+        const forged = encodeSurveyMessage({ kind: "appliedAnswer", nonce, state: "applied", key, reasons });
         expect(deliver(target, admin, forged)).toEqual([]);
       }),
       { numRuns: 30 },

@@ -15,12 +15,12 @@ import {
   type AppliedAnswer,
   type AppliedQuestion,
   boxKeyBytes,
+  boxNonceBytes,
   decodeReasons,
-  encodeMessage,
   encodeReasons,
-  nonceBytes,
-  reasonBytesMax,
-  reasonsMax,
+  encodeSurveyMessage,
+  surveyReasonBytesMax,
+  surveyReasonsMax,
 } from "./wire.ts";
 
 /** How many questions of one host are answered per second. A waiting caller asks about five times in its first second. */
@@ -68,7 +68,7 @@ export class AppliedMessages {
     const secret = reasons.length > 0 && isAdmin(to) ? random.bytes(boxKeyBytes) : undefined;
     const key = secret ? crypto.x25519PublicKey(secret) : new Uint8Array();
     const sealed = secret ? crypto.box(encodeReasons(bounded(reasons)), nonce, question.key, secret) : new Uint8Array();
-    const payload = encodeMessage({ kind: "appliedAnswer", nonce, state, cause, key, reasons: sealed });
+    const payload = encodeSurveyMessage({ kind: "appliedAnswer", nonce, state, cause, key, reasons: sealed });
     return [{ kind: "unicast", to, payload }];
   }
 
@@ -89,10 +89,10 @@ export class AppliedMessages {
     isComplete,
   }: Extract<AppliedInput, { readonly kind: "ask-applied" }>): OpenQuestion {
     const { crypto, random } = this.#deps;
-    const nonce = random.bytes(nonceBytes);
+    const nonce = random.bytes(boxNonceBytes);
     const secret = random.bytes(boxKeyBytes);
     const key = crypto.x25519PublicKey(secret);
-    const payload = encodeMessage({ kind: "appliedQuestion", nonce, key, records, restriction, isComplete });
+    const payload = encodeSurveyMessage({ kind: "appliedQuestion", nonce, key, records, restriction, isComplete });
     const question = { id, host, nonce: toHex(nonce), secret, payload };
     this.#byId.set(id, question);
     this.#byNonce.set(question.nonce, question);
@@ -109,9 +109,9 @@ export class AppliedMessages {
 
 /** Fits reasons into the limits of an answer, and marks what is left out. */
 function bounded(reasons: readonly string[]): readonly string[] {
-  const shown = reasons.length <= reasonsMax ? reasons : reasons.slice(0, reasonsMax - 1);
+  const shown = reasons.length <= surveyReasonsMax ? reasons : reasons.slice(0, surveyReasonsMax - 1);
   const texts = shown.map((reason) => {
-    const text = printable(reason, reasonBytesMax - 3);
+    const text = printable(reason, surveyReasonBytesMax - 3);
     return text.length < reason.length ? `${text}...` : text;
   });
   return shown === reasons ? texts : [...texts, `and ${reasons.length - shown.length} more`];

@@ -8,7 +8,7 @@ import type { Ipv4 } from "../../base/address.ts";
 import { abridgedLines } from "../../base/lists.ts";
 import type { WarningCount } from "../../base/warning-kinds.ts";
 
-export interface Description {
+export interface HostDescription {
   readonly version: string;
   readonly cutOff: MapHostView["cutOff"];
   /** The bytes that each container has received and sent since it was attached, busiest container first. */
@@ -40,7 +40,7 @@ export const trafficMax = 256;
 export const textLengthMax = 512;
 
 /** Truncates the lists and texts of a description to the limits above. */
-export function bounded(description: Description): Description {
+export function bounded(description: HostDescription): HostDescription {
   const { version, cutOff, paths, warnings, flows } = description;
   // Alerts need the published ports that do not work (`dead`), so those are the last to be left out.
   const ranked = description.published.toSorted((a, b) => Number(b.dead) - Number(a.dead));

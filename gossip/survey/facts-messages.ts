@@ -9,7 +9,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import { MessageRates } from "./message-rates.ts";
 import type { SurveyDeps, SurveyOutput } from "./survey-types.ts";
-import { boxKeyBytes, encodeMessage, type FactsAnswer, type FactsQuestion, nonceBytes } from "./wire.ts";
+import { boxKeyBytes, boxNonceBytes, encodeSurveyMessage, type FactsAnswer, type FactsQuestion } from "./wire.ts";
 
 /** How many questions of one host are answered per second. A question for the first page makes this host read its routes. */
 const perSecondMax = { admin: 100, member: 20 };
@@ -29,10 +29,10 @@ export class FactsMessages {
 
   ask(to: PeerKey, after: string): readonly SurveyOutput[] {
     const { crypto, random } = this.#deps;
-    const nonce = random.bytes(nonceBytes);
+    const nonce = random.bytes(boxNonceBytes);
     const secret = random.bytes(boxKeyBytes);
     this.#open.set(to, { nonce, secret });
-    const payload = encodeMessage({ kind: "factsQuestion", nonce, key: crypto.x25519PublicKey(secret), after });
+    const payload = encodeSurveyMessage({ kind: "factsQuestion", nonce, key: crypto.x25519PublicKey(secret), after });
     return [{ kind: "unicast", to, payload }];
   }
 
@@ -40,7 +40,7 @@ export class FactsMessages {
     const { crypto, random } = this.#deps;
     const secret = random.bytes(boxKeyBytes);
     const page = crypto.box(plain, nonce, key, secret);
-    const payload = encodeMessage({ kind: "factsAnswer", nonce, key: crypto.x25519PublicKey(secret), page });
+    const payload = encodeSurveyMessage({ kind: "factsAnswer", nonce, key: crypto.x25519PublicKey(secret), page });
     return [{ kind: "unicast", to, payload }];
   }
 

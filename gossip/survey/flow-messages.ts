@@ -12,9 +12,9 @@ import { MessageRates } from "./message-rates.ts";
 import type { SurveyDeps, SurveyOutput } from "./survey-types.ts";
 import {
   boxKeyBytes,
-  encodeMessage,
+  boxNonceBytes,
+  encodeSurveyMessage,
   type FlowMessage,
-  nonceBytes,
   type PageAnswer,
   type PageQuestion,
 } from "./wire.ts";
@@ -37,7 +37,7 @@ export class FlowMessages {
 
   ask(to: PeerKey, after: string): readonly SurveyOutput[] {
     const { crypto, random } = this.#deps;
-    const nonce = random.bytes(nonceBytes);
+    const nonce = random.bytes(boxNonceBytes);
     const secret = random.bytes(boxKeyBytes);
     this.#open.set(to, { nonce, secret });
     return unicast(to, { kind: "pageQuestion", nonce, key: crypto.x25519PublicKey(secret), after });
@@ -74,5 +74,5 @@ export class FlowMessages {
 }
 
 export function unicast(to: PeerKey, message: FlowMessage): readonly SurveyOutput[] {
-  return [{ kind: "unicast", to, payload: encodeMessage(message) }];
+  return [{ kind: "unicast", to, payload: encodeSurveyMessage(message) }];
 }

@@ -1,7 +1,7 @@
 /** Questions for shared labels: which answers count, and the limits of both messages. */
 import { expect, test } from "vitest";
 import { seededRandom } from "../../base/random.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { realCrypto as crypto } from "../../crypto/primitives.ts";
 import { payloadBytesMax } from "../gossip-types.ts";
 import { Survey } from "./survey.ts";
@@ -9,7 +9,7 @@ import type { SurveyOutput } from "./survey-types.ts";
 import { idsPerQuestionMax, labelPageBytesMax } from "./wire.ts";
 
 function hostOf(seed: number) {
-  const identity = identityOf(crypto, seededRandom(seed).bytes(32));
+  const identity = deriveIdentity(crypto, seededRandom(seed).bytes(32));
   const deps = { crypto, random: seededRandom(100 + seed), isAdmin: () => false, isConfined: () => false };
   return { key: identity.key, survey: new Survey(deps, identity) };
 }

@@ -10,7 +10,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import { MessageRates } from "./message-rates.ts";
 import type { SurveyDeps, SurveyOutput } from "./survey-types.ts";
-import { boxKeyBytes, encodeMessage, type LabelsAnswer, type LabelsQuestion, nonceBytes } from "./wire.ts";
+import { boxKeyBytes, boxNonceBytes, encodeSurveyMessage, type LabelsAnswer, type LabelsQuestion } from "./wire.ts";
 
 /** How many questions of one host are answered per second. */
 export const labelQuestionsPerSecondMax = 10;
@@ -31,17 +31,19 @@ export class LabelMessages {
   /** Sends a question. It keeps the nonce of an unanswered one, so a slow host's late answer still counts. */
   ask(to: PeerKey, ids: readonly string[]): readonly SurveyOutput[] {
     const { crypto, random } = this.#deps;
-    const open = this.#open.get(to) ?? { nonce: random.bytes(nonceBytes), secret: random.bytes(boxKeyBytes) };
+    const open = this.#open.get(to) ?? { nonce: random.bytes(boxNonceBytes), secret: random.bytes(boxKeyBytes) };
     this.#open.set(to, open);
     const key = crypto.x25519PublicKey(open.secret);
-    return [{ kind: "unicast", to, payload: encodeMessage({ kind: "labelsQuestion", nonce: open.nonce, key, ids }) }];
+    return [
+      { kind: "unicast", to, payload: encodeSurveyMessage({ kind: "labelsQuestion", nonce: open.nonce, key, ids }) },
+    ];
   }
 
   answer(to: PeerKey, { nonce, key }: LabelsQuestion, plain: Uint8Array): readonly SurveyOutput[] {
     const { crypto, random } = this.#deps;
     const secret = random.bytes(boxKeyBytes);
     const page = crypto.box(plain, nonce, key, secret);
-    const payload = encodeMessage({ kind: "labelsAnswer", nonce, key: crypto.x25519PublicKey(secret), page });
+    const payload = encodeSurveyMessage({ kind: "labelsAnswer", nonce, key: crypto.x25519PublicKey(secret), page });
     return [{ kind: "unicast", to, payload }];
   }
 

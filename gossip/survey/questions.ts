@@ -9,9 +9,9 @@
 import { bytesEqual } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Millis, never } from "../../base/time.ts";
-import type { Description } from "./description.ts";
+import type { HostDescription } from "./description.ts";
 import type { SurveyDeps, SurveyOutput } from "./survey-types.ts";
-import { type Answer, boxKeyBytes, decodeDescription, encodeMessage, nonceBytes } from "./wire.ts";
+import { boxKeyBytes, boxNonceBytes, decodeDescription, encodeSurveyMessage, type SurveyAnswer } from "./wire.ts";
 
 /** How long the survey continues after a user last looked at the mesh. */
 const lookMs: Millis = 30_000;
@@ -41,11 +41,11 @@ interface Question {
 
 interface Kept {
   readonly at: Millis;
-  readonly description: Description;
+  readonly description: HostDescription;
   readonly bytes: number;
 }
 
-export class Questions {
+export class SurveyQueries {
   asked = 0;
   /** The latest description of each host, in the order of arrival. */
   readonly kept = new Map<PeerKey, Kept>();
@@ -94,7 +94,7 @@ export class Questions {
   }
 
   /** Decrypts and keeps the description in an answer. Returns false if the answer is unsolicited or invalid. */
-  answered(now: Millis, source: PeerKey, answer: Answer): boolean {
+  answered(now: Millis, source: PeerKey, answer: SurveyAnswer): boolean {
     const { crypto } = this.#deps;
     const { nonce, key } = answer;
     const question = this.#questions.get(source);
@@ -124,7 +124,7 @@ export class Questions {
     const next = due.toSorted((a, b) => askedAt(a) - askedAt(b)).slice(0, asksPerBeat);
     return next.map((to) => {
       const { crypto, random } = this.#deps;
-      const nonce = random.bytes(nonceBytes);
+      const nonce = random.bytes(boxNonceBytes);
       const secret = random.bytes(boxKeyBytes);
       this.#owed.delete(to);
       this.#questions.set(to, {
@@ -134,7 +134,7 @@ export class Questions {
       });
       this.asked++;
       const key = crypto.x25519PublicKey(secret);
-      return { kind: "unicast", to, payload: encodeMessage({ kind: "question", nonce, key }) };
+      return { kind: "unicast", to, payload: encodeSurveyMessage({ kind: "question", nonce, key }) };
     });
   }
 

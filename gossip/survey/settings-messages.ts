@@ -9,7 +9,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import { MessageRates } from "./message-rates.ts";
 import type { SurveyDeps, SurveyOutput } from "./survey-types.ts";
-import { boxKeyBytes, encodeMessage, nonceBytes, type SettingsAnswer, type SettingsQuestion } from "./wire.ts";
+import { boxKeyBytes, boxNonceBytes, encodeSurveyMessage, type SettingsAnswer, type SettingsQuestion } from "./wire.ts";
 
 /** How many questions of one admin are answered per second. A command asks once or twice. */
 const perSecondMax = 50;
@@ -29,10 +29,10 @@ export class SettingsMessages {
 
   ask(to: PeerKey): readonly SurveyOutput[] {
     const { crypto, random } = this.#deps;
-    const nonce = random.bytes(nonceBytes);
+    const nonce = random.bytes(boxNonceBytes);
     const secret = random.bytes(boxKeyBytes);
     this.#open.set(to, { nonce, secret });
-    const payload = encodeMessage({ kind: "settingsQuestion", nonce, key: crypto.x25519PublicKey(secret) });
+    const payload = encodeSurveyMessage({ kind: "settingsQuestion", nonce, key: crypto.x25519PublicKey(secret) });
     return [{ kind: "unicast", to, payload }];
   }
 
@@ -40,7 +40,7 @@ export class SettingsMessages {
     const { crypto, random } = this.#deps;
     const secret = random.bytes(boxKeyBytes);
     const page = crypto.box(settings, nonce, key, secret);
-    const payload = encodeMessage({ kind: "settingsAnswer", nonce, key: crypto.x25519PublicKey(secret), page });
+    const payload = encodeSurveyMessage({ kind: "settingsAnswer", nonce, key: crypto.x25519PublicKey(secret), page });
     return [{ kind: "unicast", to, payload }];
   }
 

@@ -5,7 +5,7 @@ import type { Wake } from "../../base/machine.ts";
 import type { Random } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
-import type { Description } from "./description.ts";
+import type { HostDescription } from "./description.ts";
 import type {
   AnnouncedProbe,
   AppliedAnswer,
@@ -127,7 +127,7 @@ export type SurveyInput =
   /** A delivery on the unicast channel `survey`. */
   | { readonly kind: "unicast"; readonly source: PeerKey; readonly payload: Uint8Array }
   /** The answer to `describe`. */
-  | { readonly kind: "description"; readonly description: Description };
+  | { readonly kind: "description"; readonly description: HostDescription };
 
 export type SurveyOutput =
   | AppliedOutput
@@ -138,7 +138,7 @@ export type SurveyOutput =
 
 export interface SurveyStatus {
   /** The latest description of each host. `at` is its time of arrival, on the state machine's clock. */
-  readonly descriptions: ReadonlyMap<PeerKey, { readonly at: Millis; readonly description: Description }>;
+  readonly descriptions: ReadonlyMap<PeerKey, { readonly at: Millis; readonly description: HostDescription }>;
   readonly asked: number;
   /** The number of payloads that were malformed, unsolicited or over a limit. */
   readonly refused: number;

@@ -3,12 +3,12 @@ import { describe, expect, it } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
-import type { Description } from "./description.ts";
+import type { HostDescription } from "./description.ts";
 import { Survey } from "./survey.ts";
 import type { SurveyInput, SurveyOutput } from "./survey-types.ts";
-import { decodeMessage, encodeMessage } from "./wire.ts";
+import { decodeSurveyMessage, encodeSurveyMessage } from "./wire.ts";
 
 const flow = {
   from: { type: "container", address: "10.32.0.1", name: "web", host: "aa" },
@@ -43,7 +43,7 @@ class Mesh {
     const isAdmin = (host: PeerKey) => host === this.hosts[0]?.key;
     const isConfined = (host: PeerKey) => host === this.hosts[2]?.key;
     this.hosts = Array.from({ length: size }, (_, at) => {
-      const identity = identityOf(crypto, seededRandom(at + 1).bytes(32));
+      const identity = deriveIdentity(crypto, seededRandom(at + 1).bytes(32));
       return {
         key: identity.key,
         survey: new Survey({ crypto, random: seededRandom(100 + at), isAdmin, isConfined }, identity),
@@ -76,7 +76,7 @@ class Mesh {
     }
   }
 
-  #descriptionOf(key: PeerKey): Description {
+  #descriptionOf(key: PeerKey): HostDescription {
     const version = this.versions.get(key) ?? key;
     return {
       version,
@@ -229,12 +229,12 @@ describe("a survey", () => {
     const nonce = new Uint8Array(24);
     for (let sent = 0; sent < 10_000; sent++) {
       mesh.now = sent;
-      const payload = encodeMessage({ kind: "question", nonce, key: new Uint8Array(32) });
+      const payload = encodeSurveyMessage({ kind: "question", nonce, key: new Uint8Array(32) });
       mesh.feed(victim.key, { kind: "unicast", source: flooder.key, payload });
       if (sent === 5_010) mesh.feed(looker.key, { kind: "look", once: true });
     }
     expect(told(looker).has(victim.key)).toBe(true);
-    const answers = mesh.sent.filter(({ payload }) => decodeMessage(payload)?.kind === "answer");
+    const answers = mesh.sent.filter(({ payload }) => decodeSurveyMessage(payload)?.kind === "answer");
     expect(answers.length).toBeLessThanOrEqual(4 * 10 + 1);
   });
 });

@@ -15,14 +15,14 @@ import { AppliedMessages } from "./applied-messages.ts";
 import { FactsMessages } from "./facts-messages.ts";
 import { FlowMessages, unicast } from "./flow-messages.ts";
 import { LabelMessages } from "./label-messages.ts";
-import { Questions } from "./questions.ts";
+import { SurveyQueries } from "./questions.ts";
 import { SettingsMessages } from "./settings-messages.ts";
 import type { SurveyDeps, SurveyInput, SurveyOutput, SurveyStatus } from "./survey-types.ts";
-import { decodeMessage } from "./wire.ts";
+import { decodeSurveyMessage } from "./wire.ts";
 
 export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> {
   readonly #identity: Identity;
-  readonly #questions: Questions;
+  readonly #questions: SurveyQueries;
   readonly #answers: Answers;
   readonly #flows: FlowMessages;
   readonly #settings: SettingsMessages;
@@ -33,7 +33,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
 
   constructor(deps: SurveyDeps, identity: Identity) {
     this.#identity = identity;
-    this.#questions = new Questions(deps);
+    this.#questions = new SurveyQueries(deps);
     this.#answers = new Answers(deps);
     this.#flows = new FlowMessages(deps);
     this.#settings = new SettingsMessages(deps);
@@ -107,7 +107,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
 
   /** Decodes a survey message and hands it to its handler. Returns undefined if the payload is refused. */
   #outputsFor(now: Millis, source: PeerKey, payload: Uint8Array): readonly SurveyOutput[] | undefined {
-    const message = decodeMessage(payload);
+    const message = decodeSurveyMessage(payload);
     switch (message?.kind) {
       case undefined:
         return undefined;

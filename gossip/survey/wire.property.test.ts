@@ -4,8 +4,8 @@ import { expect, test } from "vitest";
 import { FlowEndView, type MapPathView } from "../../api/mesh-map.ts";
 import { fromHex, toHex } from "../../base/bytes.ts";
 import { warningKinds } from "../../base/warning-kinds.ts";
-import { bounded, cutOffMax, type Description, publishedMax, textLengthMax } from "./description.ts";
-import { decodeDescription, decodeMessage, encodeDescription, encodeMessage } from "./wire.ts";
+import { bounded, cutOffMax, type HostDescription, publishedMax, textLengthMax } from "./description.ts";
+import { decodeDescription, decodeSurveyMessage, encodeDescription, encodeSurveyMessage } from "./wire.ts";
 
 const aText = fc.string({ unit: "grapheme", maxLength: 20 });
 const aQuantity = fc.option(fc.double({ min: 0, noNaN: true, noDefaultInfinity: true }).map(Math.abs));
@@ -38,7 +38,7 @@ const aFlow = fc.record({
   lastMs: fc.nat(),
   verdict: fc.constantFrom("allowed", "denied", "unknown"),
 });
-const aDescription = fc.record<Description>({
+const aDescription = fc.record<HostDescription>({
   version: aText,
   cutOff: fc.array(fc.record({ address: fc.ipV4(), reason: aText }), { maxLength: 5 }),
   paths: fc.array(aPath, { maxLength: 5 }),
@@ -101,7 +101,10 @@ test("a dead port is reported also by a host with more ports than fit", () => {
 test("no bytes make the decoders throw, and what is beyond the bounds is refused", () => {
   const mayBeGarbage = fc.tuple(aDescription, fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 4 }));
   fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => void [decodeMessage(bytes), decodeDescription(bytes)]),
+    fc.property(
+      fc.uint8Array({ maxLength: 200 }),
+      (bytes) => void [decodeSurveyMessage(bytes), decodeDescription(bytes)],
+    ),
   );
   fc.assert(
     fc.property(mayBeGarbage, ([said, changes]) => {
@@ -110,7 +113,7 @@ test("no bytes make the decoders throw, and what is beyond the bounds is refused
       decodeDescription(bytes);
     }),
   );
-  const empty: Description = {
+  const empty: HostDescription = {
     version: "",
     cutOff: [],
     paths: [],
@@ -154,14 +157,14 @@ test("the id of a policy cannot contain a command, because the map offers it for
 test("a question and an answer keep their bytes for ever", () => {
   const [nonce, key] = [new Uint8Array(24).fill(1), new Uint8Array(32).fill(2)];
   const question = { kind: "question", nonce, key } as const;
-  expect(toHex(encodeMessage(question))).toBe(`0a3c0a18${toHex(nonce)}1a20${toHex(key)}`);
+  expect(toHex(encodeSurveyMessage(question))).toBe(`0a3c0a18${toHex(nonce)}1a20${toHex(key)}`);
   const answer = { kind: "answer", nonce, description: Uint8Array.of(7), key } as const;
-  expect(toHex(encodeMessage(answer))).toBe(`123f0a18${toHex(nonce)}1201071a20${toHex(key)}`);
+  expect(toHex(encodeSurveyMessage(answer))).toBe(`123f0a18${toHex(nonce)}1201071a20${toHex(key)}`);
   for (const message of [question, answer]) {
-    expect(decodeMessage(encodeMessage(message))).toEqual(message);
+    expect(decodeSurveyMessage(encodeSurveyMessage(message))).toEqual(message);
     // tweetnacl throws for a key of another length.
-    expect(decodeMessage(encodeMessage({ ...message, key: key.slice(1) }))).toBeUndefined();
+    expect(decodeSurveyMessage(encodeSurveyMessage({ ...message, key: key.slice(1) }))).toBeUndefined();
   }
-  expect(decodeMessage(encodeMessage({ ...question, key: new Uint8Array(0) }))).toBeUndefined();
-  expect(decodeMessage(fromHex("0a020a00")!)).toBeUndefined();
+  expect(decodeSurveyMessage(encodeSurveyMessage({ ...question, key: new Uint8Array(0) }))).toBeUndefined();
+  expect(decodeSurveyMessage(fromHex("0a020a00")!)).toBeUndefined();
 });

@@ -23,12 +23,12 @@ import { isIp } from "../../base/ip.ts";
 import { restrictionKinds } from "../../base/restriction-kinds.ts";
 import { warningKinds } from "../../base/warning-kinds.ts";
 import {
-  bytesOf,
+  bytesField,
   bytesUpTo,
   caseOf,
   decodeAs,
   encodeAs,
-  listOf,
+  listField,
   numberIn,
   printableUpTo,
   readCase,
@@ -36,8 +36,8 @@ import {
 import { boxOverheadBytes } from "../../crypto/crypto.ts";
 import {
   cutOffMax,
-  type Description,
   flowsMax,
+  type HostDescription,
   pathsMax,
   policiesMax,
   publishedMax,
@@ -47,7 +47,7 @@ import {
 } from "./description.ts";
 
 /** The size of a nonce of NaCl's box. */
-export const nonceBytes = 24;
+export const boxNonceBytes = 24;
 export const boxKeyBytes = 32;
 /** The maximum size of an encoded description. A description in which all lists are full is smaller. */
 export const descriptionBytesMax = 131_072;
@@ -58,15 +58,15 @@ export const recordsPerQuestionMax = 128;
 export const idsPerQuestionMax = 256;
 /** A page of shared labels holds at least the largest container, and fits into one unicast. */
 export const labelPageBytesMax = 200 * 1_024;
-export const reasonsMax = 16;
-export const reasonBytesMax = 512;
+export const surveyReasonsMax = 16;
+export const surveyReasonBytesMax = 512;
 /** Protobuf adds a tag and a length to each reason. */
-const reasonsBytesMax = reasonsMax * (reasonBytesMax + 3);
+const reasonsBytesMax = surveyReasonsMax * (surveyReasonBytesMax + 3);
 
 /** Policy ids must be free of shell syntax, because the map shows them in commands that users copy into a shell. */
 const policyId = /^\w[\w./-]*$/;
 
-const question = { nonce: bytesOf(nonceBytes), key: bytesOf(boxKeyBytes) };
+const question = { nonce: bytesField(boxNonceBytes), key: bytesField(boxKeyBytes) };
 const address = v.pipe(v.string(), v.check(isIp));
 const messages = {
   answer: caseOf("answer", { ...question, description: bytesUpTo(descriptionBytesMax + boxOverheadBytes) }),
@@ -75,20 +75,20 @@ const messages = {
   pageAnswer: caseOf("pageAnswer", { ...question, page: bytesUpTo(pageBytesMax + boxOverheadBytes) }),
   settingsQuestion: caseOf("settingsQuestion", question),
   settingsAnswer: caseOf("settingsAnswer", { ...question, page: bytesUpTo(pageBytesMax + boxOverheadBytes) }),
-  labelsQuestion: caseOf("labelsQuestion", { ...question, ids: listOf(printableUpTo(128), idsPerQuestionMax) }),
+  labelsQuestion: caseOf("labelsQuestion", { ...question, ids: listField(printableUpTo(128), idsPerQuestionMax) }),
   labelsAnswer: caseOf("labelsAnswer", { ...question, page: bytesUpTo(labelPageBytesMax + boxOverheadBytes) }),
   factsQuestion: caseOf("factsQuestion", { ...question, after: v.pipe(v.string(), v.regex(/^\d{1,3}$/)) }),
   factsAnswer: caseOf("factsAnswer", { ...question, page: bytesUpTo(pageBytesMax + boxOverheadBytes) }),
   appliedQuestion: caseOf("appliedQuestion", {
     ...question,
-    records: listOf(RecordVersionView, recordsPerQuestionMax),
+    records: listField(RecordVersionView, recordsPerQuestionMax),
     restriction: v.fallback(v.optional(v.picklist(restrictionKinds)), undefined),
     isComplete: v.optional(v.boolean()),
   }),
   appliedAnswer: caseOf("appliedAnswer", {
     nonce: question.nonce,
     state: v.fallback(v.picklist(["applied", "pending", "failed"]), "pending"),
-    key: bytesOf(0, boxKeyBytes),
+    key: bytesField(0, boxKeyBytes),
     reasons: bytesUpTo(reasonsBytesMax + boxOverheadBytes),
     cause: v.fallback(v.optional(v.picklist(["missing-record", "not-admin", "failing"])), undefined),
   }),
@@ -99,8 +99,8 @@ const messages = {
     port: numberIn(0, 65_535),
   }),
 };
-export type Question = v.InferOutput<typeof messages.question>;
-export type Answer = v.InferOutput<typeof messages.answer>;
+export type SurveyQuery = v.InferOutput<typeof messages.question>;
+export type SurveyAnswer = v.InferOutput<typeof messages.answer>;
 export type PageQuestion = v.InferOutput<typeof messages.pageQuestion>;
 export type PageAnswer = v.InferOutput<typeof messages.pageAnswer>;
 export type AnnouncedProbe = Omit<v.InferOutput<typeof messages.probe>, "kind">;
@@ -114,8 +114,8 @@ export type FactsAnswer = v.InferOutput<typeof messages.factsAnswer>;
 export type AppliedQuestion = v.InferOutput<typeof messages.appliedQuestion>;
 export type AppliedAnswer = v.InferOutput<typeof messages.appliedAnswer>;
 type Message =
-  | Question
-  | Answer
+  | SurveyQuery
+  | SurveyAnswer
   | FlowMessage
   | SettingsQuestion
   | SettingsAnswer
@@ -126,18 +126,18 @@ type Message =
   | AppliedQuestion
   | AppliedAnswer;
 
-export function encodeMessage(message: Message): Uint8Array {
+export function encodeSurveyMessage(message: Message): Uint8Array {
   return encodeAs(wire.Message, { [message.kind]: message });
 }
 
 /** Decodes a survey message. Returns undefined if the bytes are malformed. */
-export function decodeMessage(bytes: Uint8Array): Message | undefined {
+export function decodeSurveyMessage(bytes: Uint8Array): Message | undefined {
   const decoded = decodeSafely(bytes, (payload) => wire.Message.decode(payload));
   const message = decoded.ok ? readCase(messages, decoded.value) : undefined;
   return message?.ok ? message.value : undefined;
 }
 
-const reasonsSchema = v.object({ reasons: listOf(printableUpTo(reasonBytesMax), reasonsMax) });
+const reasonsSchema = v.object({ reasons: listField(printableUpTo(surveyReasonBytesMax), surveyReasonsMax) });
 
 export function encodeReasons(reasons: readonly string[]): Uint8Array {
   return encodeAs(wire.Reasons, { reasons });
@@ -172,7 +172,7 @@ const flow = v.object({
   verdict: v.fallback(v.picklist(["allowed", "denied", "unknown"]), "unknown"),
   reason: v.fallback(v.optional(anyReason), undefined),
   policies: v.pipe(
-    listOf(text, policiesMax),
+    listField(text, policiesMax),
     v.transform((ids) => ids.filter((id) => policyId.test(id))),
   ),
 });
@@ -203,12 +203,12 @@ const port = v.object({
 const warningKindsMax = 32;
 const descriptionSchema = v.object({
   version: text,
-  cutOff: listOf(v.object({ address: text, reason: text }), cutOffMax),
-  traffic: listOf(v.object({ id: text, bytesIn: byteCount, bytesOut: byteCount }), trafficMax),
-  paths: listOf(path, pathsMax),
-  published: listOf(port, publishedMax),
-  warnings: listOf(text, warningsMax),
-  warningCounts: listOf(
+  cutOff: listField(v.object({ address: text, reason: text }), cutOffMax),
+  traffic: listField(v.object({ id: text, bytesIn: byteCount, bytesOut: byteCount }), trafficMax),
+  paths: listField(path, pathsMax),
+  published: listField(port, publishedMax),
+  warnings: listField(text, warningsMax),
+  warningCounts: listField(
     v.object({ kind: v.fallback(v.picklist(warningKinds), "other"), count: v.number() }),
     warningKindsMax,
   ),
@@ -216,15 +216,15 @@ const descriptionSchema = v.object({
   address: v.nullable(v.number()),
   exposed: v.boolean(),
   ready: v.boolean(),
-  flows: listOf(flow, flowsMax),
+  flows: listField(flow, flowsMax),
 });
 
-export function encodeDescription(description: Description): Uint8Array {
+export function encodeDescription(description: HostDescription): Uint8Array {
   return encodeAs(wire.Description, description);
 }
 
 /** Decodes a description. Returns undefined if it is malformed, or exceeds the limits of `description.ts`. */
-export function decodeDescription(bytes: Uint8Array): Description | undefined {
+export function decodeDescription(bytes: Uint8Array): HostDescription | undefined {
   const decoded = decodeAs(wire.Description, descriptionSchema, bytes, "description");
   return decoded.ok ? decoded.value : undefined;
 }

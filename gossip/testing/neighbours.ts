@@ -1,7 +1,7 @@
 /** One gossip machine whose neighbours a test plays. */
 import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
-import { type Identity, identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity, type Identity } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { Gossip } from "../gossip.ts";
 import { type GossipLimits, type GossipOutput, type GossipRoutes, gossipDefaults } from "../gossip-types.ts";
@@ -9,7 +9,7 @@ import { decodeFrame } from "../wire.ts";
 import { ToySet } from "./toy-set.ts";
 
 export function identityOfIndex(index: number): Identity {
-  return identityOf(crypto, new Uint8Array(32).fill(index));
+  return deriveIdentity(crypto, new Uint8Array(32).fill(index));
 }
 
 export function keyOfIndex(index: number): PeerKey {

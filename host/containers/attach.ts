@@ -56,7 +56,7 @@ export interface AttachExtras {
   readonly waitsAs?: string | undefined;
 }
 
-export interface AttachRequest extends AttachExtras {
+export interface InterfaceRequest extends AttachExtras {
   /** The path of the container's network namespace. With `waitsAs`, the path of the host's namespace. */
   readonly netns: string;
   /** The container's id in its runtime: at most 128 letters, digits and `_.:@/+-`. */
@@ -85,7 +85,7 @@ export const containerInterface = "ethwe";
  */
 export async function attachContainer(
   spoofing: AntiSpoofing,
-  request: AttachRequest,
+  request: InterfaceRequest,
   attached: readonly Attachment[],
 ): Promise<Attachment> {
   const hostNetns = spoofing.netns;
@@ -109,7 +109,7 @@ export async function attachContainer(
  */
 async function attachAgain(
   spoofing: AntiSpoofing,
-  request: AttachRequest,
+  request: InterfaceRequest,
   attached: readonly Attachment[],
 ): Promise<Attachment> {
   const hostNetns = spoofing.netns;
@@ -205,7 +205,7 @@ export async function removeAttachments(hostNetns?: string): Promise<void> {
 
 /** Has `weave-attach` create or configure the interface. `native/attach.cc` describes the lines of the request. */
 async function carryOut(
-  request: AttachRequest,
+  request: InterfaceRequest,
   attachment: Attachment,
   first: readonly string[],
   hostNetns: string | undefined,
@@ -245,7 +245,7 @@ async function carryOut(
   }
 }
 
-function routesToMesh({ gateway }: AttachRequest): readonly ContainerRoute[] {
+function routesToMesh({ gateway }: InterfaceRequest): readonly ContainerRoute[] {
   const toHost = { destination: `${linkLocalAddress}/32` };
   if (gateway === undefined) return [toHost];
   return [toHost, { destination: formatCidr(gateway.range), gateway: gateway.address }];
@@ -258,7 +258,7 @@ function isTaken(error: unknown): boolean {
 
 /** Removes outdated settings from an existing interface. */
 async function prepareExisting(
-  request: AttachRequest,
+  request: InterfaceRequest,
   attachment: Attachment,
   mtu: number,
   hostNetns: string | undefined,
@@ -282,7 +282,11 @@ async function prepareExisting(
 }
 
 /** Sets the MTU of both ends. Call it before other settings: raising a small MTU enables IPv6 on the interface. */
-async function changeMtu(request: AttachRequest, attachment: Attachment, hostNetns: string | undefined): Promise<void> {
+async function changeMtu(
+  request: InterfaceRequest,
+  attachment: Attachment,
+  hostNetns: string | undefined,
+): Promise<void> {
   const { hostInterface } = attachment;
   await setLink(hostInterface, { mtu: request.mtu }, hostNetns);
   await switchOffIpv6([hostInterface], hostNetns);
@@ -312,7 +316,7 @@ export function arePair(outside: Link, inside: Link): boolean {
  * interface, or weave did for another container that shares the network namespace, as in a pod.
  */
 async function interfaceTaken(
-  { containerId, interface: name }: AttachRequest,
+  { containerId, interface: name }: InterfaceRequest,
   inside: Link,
   attached: readonly Attachment[],
   hostNetns: string | undefined,
@@ -340,7 +344,7 @@ async function removePairs(spoofing: AntiSpoofing, hostInterfaces: readonly stri
   return removed;
 }
 
-function attachmentFor(request: AttachRequest, mac: string): Attachment {
+function attachmentFor(request: InterfaceRequest, mac: string): Attachment {
   const { containerId, interface: name, network, addresses, allowed } = request;
   const hostInterface = hostInterfaceName(containerId, name);
   const ipv6 = carriesIpv6(request.mtu) ? request.ipv6 : [];
@@ -355,7 +359,7 @@ export function randomMac(): string {
 }
 
 /** Validates the request. `weave-attach` splits its input at spaces and newlines, so no value may contain them. */
-function check(request: AttachRequest): void {
+function check(request: InterfaceRequest): void {
   const invalid = (what: string, text: string) =>
     hostError("HOST_INVALID_ARGUMENT", `cannot attach: ${JSON.stringify(text)} is not a valid ${what}`, { text });
   if (!containerIdPattern.test(request.containerId)) throw invalid("container id", request.containerId);

@@ -1,7 +1,7 @@
 /** Finds and changes the interface of an attached container, whichever runtime put the interface there. */
 
 import { pinForwardingEntries } from "../devices/bridge.ts";
-import { getLink, listLinks, namesOf, setLink } from "../netlink/link.ts";
+import { getLink, interfaceNames, listLinks, setLink } from "../netlink/link.ts";
 import { namespaceId } from "../netlink/namespace-id.ts";
 import { deleteMacEntries } from "../netlink/neighbour.ts";
 import type { AntiSpoofing } from "../spoofing/spoof.ts";
@@ -27,7 +27,7 @@ export async function interfacesIn<Found extends Pick<Attachment, "hostInterface
 ): Promise<readonly InterfaceIn<Found>[]> {
   const found: InterfaceIn<Found>[] = [];
   for (const inside of await listLinks("veth", netns)) {
-    const [name] = (await namesOf(inside.parent?.netns !== undefined ? [inside.parent.index] : [])).values();
+    const [name] = (await interfaceNames(inside.parent?.netns !== undefined ? [inside.parent.index] : [])).values();
     const attachment = attached.find(({ hostInterface }) => hostInterface === name);
     const port = attachment && (await getLink(attachment.hostInterface));
     // Compare the namespace too: interface indexes repeat in other namespaces, for example with Docker in Docker.

@@ -34,8 +34,8 @@ const EgressInterfaceSchema = v.object({
  * A port's state in its life cycle. docs/design/architecture.md has the diagram, and
  * features/containers/life-cycle/steps.ts has the transitions.
  */
-export type Phase = (typeof phases)[number];
-export const phases = [
+export type Phase = (typeof attachmentPhases)[number];
+export const attachmentPhases = [
   /** The container's addresses are allocated, but its veth pair does not exist yet. */
   "allocated",
   /**
@@ -160,14 +160,14 @@ export const AttachmentSchema = v.object({
    */
   lacksChecksumGuard: flag,
   /** The container's interface on `docker_gwbridge`. All attachments of a container have the same value. */
-  egressInterface: v.optional(v.object({ ...EgressInterfaceSchema.entries, phase: v.picklist(phases) })),
+  egressInterface: v.optional(v.object({ ...EgressInterfaceSchema.entries, phase: v.picklist(attachmentPhases) })),
 });
 
 /** An attachment with its life-cycle phase, as the endpoint table stores it. */
 export type TrackedAttachment = Frozen<v.InferOutput<typeof TrackedAttachmentSchema>>;
 export const TrackedAttachmentSchema = v.object({
   ...AttachmentSchema.entries,
-  phase: v.picklist(phases),
+  phase: v.picklist(attachmentPhases),
   /**
    * The location of the veth pair's container end. Docker moves that end itself, so a Docker row has this field only
    * while Docker reports the container as running.
@@ -220,7 +220,7 @@ export function hostInterfaceName(containerId: string, containerInterface: strin
  * Returns an id that all interfaces of a container share, even if Docker created one and `weave attach` another.
  * A runtime's id is shortened to 12 characters, as the runtime's own commands do.
  */
-export function identityOf(row: Pick<Attachment, "containerId" | "runtime">): string {
+export function sharedContainerId(row: Pick<Attachment, "containerId" | "runtime">): string {
   const id = dockerPartOf(row)?.container ?? row.containerId;
   return isRuntimeId(id) ? id.slice(0, 12) : id;
 }

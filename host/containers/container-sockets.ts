@@ -4,16 +4,16 @@
  */
 import { ipFromBytes } from "../../base/ip.ts";
 import { hostError } from "../error.ts";
-import { type End, ipProtocols } from "../filter/tracked-connections.ts";
-import { type Message, MessageWriter } from "../netlink/message.ts";
+import { ipProtocols, type TrackedEnd } from "../filter/tracked-connections.ts";
+import { MessageWriter, type NetlinkMessage } from "../netlink/message.ts";
 import { requestsPerWrite } from "../netlink/rtnetlink.ts";
 import {
   describeErrno,
+  type NetlinkRefusal,
   NetlinkSocket,
   NLM_F_ACK,
   NLM_F_DUMP,
   NLM_F_REQUEST,
-  type Refusal,
   type Visitor,
 } from "../netlink/socket.ts";
 
@@ -34,9 +34,9 @@ const mappedPrefix = Buffer.from("00000000000000000000ffff", "hex");
 export interface ContainerSocket {
   /** IPPROTO_TCP or IPPROTO_UDP. */
   readonly protocol: number;
-  readonly local: End;
+  readonly local: TrackedEnd;
   /** Undefined if the socket is listening or not connected. */
-  readonly remote: End | undefined;
+  readonly remote: TrackedEnd | undefined;
   readonly family: number;
   /** The raw struct inet_diag_sockid. Its cookie keeps the kernel from mistaking another socket for this socket. */
   readonly id: Buffer;
@@ -59,7 +59,7 @@ export async function scanSockets(
     const request = new MessageWriter();
     const header = requestOf(family, protocol, stateMasks[which], Buffer.of());
     request.beginWith(SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST | NLM_F_DUMP, header);
-    const socketIn = ({ body }: Message): ContainerSocket => {
+    const socketIn = ({ body }: NetlinkMessage): ContainerSocket => {
       // Copy the id, so that a socket that the visitor keeps does not hold a whole part of the dump in memory.
       const id = Buffer.from(body.subarray(4, 4 + idBytes));
       const local = { address: addressOf(family, id.subarray(4, 20)), port: id.readUInt16BE(0) };
@@ -105,7 +105,7 @@ function addressOf(family: number, bytes: Buffer): string {
  * Throws if the kernel refused a request. ENOENT and ESTALE are ignored: they mean
  * that the socket has been closed, or that the kernel lacks the protocol or the address family.
  */
-function assertAccepted(refusals: readonly Refusal[], verb: string): void {
+function assertAccepted(refusals: readonly NetlinkRefusal[], verb: string): void {
   const ESTALE = 116;
   const failures = refusals.filter(({ errno }) => errno !== ESTALE).map(({ errno }) => describeErrno(errno));
   const failure = failures.find(({ name }) => name !== "ENOENT");

@@ -1,15 +1,15 @@
 /** Lists, adds, labels and deletes conntrack entries. After a deletion, the connection's next packet counts as new. */
 import { hostError } from "../error.ts";
-import { type Attributes, type Message, MessageWriter } from "../netlink/message.ts";
+import { type Attributes, MessageWriter, type NetlinkMessage } from "../netlink/message.ts";
 import { decodeIp, encodeIp, requestsPerWrite } from "../netlink/rtnetlink.ts";
 import {
   describeErrno,
   NETLINK_NETFILTER,
+  type NetlinkRefusal,
   NetlinkSocket,
   NLM_F_ACK,
   NLM_F_DUMP,
   NLM_F_REQUEST,
-  type Refusal,
   type Visitor,
 } from "../netlink/socket.ts";
 import { labelBits } from "../nftables/rules.ts";
@@ -52,27 +52,27 @@ const IP_CT_TCP_FLAG_BE_LIBERAL = 8;
 
 export const ipProtocols = { TCP: 6, UDP: 17 } as const;
 
-export interface End {
+export interface TrackedEnd {
   readonly address: string;
   /** The port, or 0 if the protocol has no ports. */
   readonly port: number;
 }
 
-export interface Connection {
+export interface ConnectionTuple {
   /** The number of the IP protocol. */
   readonly protocol: number;
   /** The client's real address and port, before any source NAT. */
-  readonly client: End;
+  readonly client: TrackedEnd;
   /** The server's real address and port, after any destination NAT. */
-  readonly server: End;
+  readonly server: TrackedEnd;
 }
 
-export interface TrackedConnection extends Connection {
+export interface TrackedConnection extends ConnectionTuple {
   /** The server as the client sees it. */
-  readonly dialled: End;
+  readonly dialled: TrackedEnd;
   /** The client as the server sees it. */
-  readonly seen: End;
-  readonly entry: Message;
+  readonly seen: TrackedEnd;
+  readonly entry: NetlinkMessage;
 }
 
 /**
@@ -113,7 +113,7 @@ export function forgetUnlabelled(label: number, isMeant: (address: string) => bo
 }
 
 /** The address and the port that a client asked for, and the address and port that answer after destination NAT. */
-export type Destination = Readonly<
+export type TrackedDestination = Readonly<
   Record<"protocol" | "port" | "serverPort", number | undefined> & Record<"address" | "server", string | undefined>
 > & {
   /** Whether the server has sent a packet. */
@@ -121,8 +121,11 @@ export type Destination = Readonly<
 };
 
 /** Deletes the conntrack entries whose destination satisfies `isMeant`. @throws HOST_NETLINK_REFUSED */
-export function forgetByDestination(isMeant: (destination: Destination) => boolean, netns?: string): Promise<void> {
-  const hasDestination = (connection: Message) => {
+export function forgetByDestination(
+  isMeant: (destination: TrackedDestination) => boolean,
+  netns?: string,
+): Promise<void> {
+  const hasDestination = (connection: NetlinkMessage) => {
     const original = connection.attributes.nested(CTA.TUPLE_ORIG);
     const ports = original?.nested(CTA_PROTO.TUPLE);
     const protocol = ports?.number(CTA_PROTO.NUM);
@@ -160,12 +163,13 @@ export async function scanConnections(
   netns?: string,
 ): Promise<void> {
   const wanted = Array.from(addresses, (address) => encodeIp(address).bytes);
-  const isMeant = ({ client, server }: Connection) => addresses.has(client.address) || addresses.has(server.address);
-  const decode: Visitor<Message> = (entries) => visit(entries.map(connectionIn).filter(isMeant));
+  const isMeant = ({ client, server }: ConnectionTuple) =>
+    addresses.has(client.address) || addresses.has(server.address);
+  const decode: Visitor<NetlinkMessage> = (entries) => visit(entries.map(connectionIn).filter(isMeant));
   assertAccepted("list", await sockets.scans.scan(dumpRequest(), decode, { netns, wanted }));
 }
 
-function connectionIn(entry: Message): TrackedConnection {
+function connectionIn(entry: NetlinkMessage): TrackedConnection {
   const original = entry.attributes.nested(CTA.TUPLE_ORIG);
   const [client, dialled] = endsOf(original);
   const [server, seen] = endsOf(entry.attributes.nested(CTA.TUPLE_REPLY));
@@ -202,7 +206,7 @@ export function relabelConnections(
  * Adds conntrack entries for TCP and UDP connections, as established and without NAT. Existing entries are unchanged.
  * @throws HOST_NETLINK_REFUSED
  */
-export function trackConnections(connections: readonly Connection[]): Promise<void> {
+export function trackConnections(connections: readonly ConnectionTuple[]): Promise<void> {
   return send("add", connections, writeCreation);
 }
 
@@ -214,12 +218,12 @@ export function reverseConnections(connections: readonly TrackedConnection[]): P
   });
 }
 
-function writeCreation(to: MessageWriter, { protocol, client, server }: Connection): void {
+function writeCreation(to: MessageWriter, { protocol, client, server }: ConnectionTuple): void {
   const { family, bytes } = encodeIp(client.address);
   const isIpv4 = bytes.length === 4;
   const source = isIpv4 ? CTA.IP_V4_SRC : CTA.IP_V6_SRC;
   const destination = isIpv4 ? CTA.IP_V4_DST : CTA.IP_V6_DST;
-  const writeTuple = (sender: End, receiver: End) => {
+  const writeTuple = (sender: TrackedEnd, receiver: TrackedEnd) => {
     to.nest(CTA.TUPLE_IP, () => {
       to.bytes(source, encodeIp(sender.address).bytes);
       to.bytes(destination, encodeIp(receiver.address).bytes);
@@ -248,13 +252,13 @@ function writeCreation(to: MessageWriter, { protocol, client, server }: Connecti
 
 /** Deletes the conntrack entries that satisfy `isMeant`. With `wanted`, only entries that contain one of these addresses. */
 async function forget(
-  isMeant: (connection: Message) => boolean,
+  isMeant: (connection: NetlinkMessage) => boolean,
   wanted?: readonly Buffer[],
   netns?: string,
 ): Promise<void> {
-  const writeDeletion = (to: MessageWriter, { body }: Message) =>
+  const writeDeletion = (to: MessageWriter, { body }: NetlinkMessage) =>
     to.beginWith(CT_DELETE, NLM_F_REQUEST | NLM_F_ACK, body);
-  const remove: Visitor<Message> = (entries) => send("delete", entries.filter(isMeant), writeDeletion, netns);
+  const remove: Visitor<NetlinkMessage> = (entries) => send("delete", entries.filter(isMeant), writeDeletion, netns);
   assertAccepted("list", await sockets.deletionScans.scan(dumpRequest(), remove, { netns, wanted }));
 }
 
@@ -282,7 +286,7 @@ async function send<Item>(
 }
 
 /** Returns the sender and the receiver of a tuple. */
-function endsOf(tuple: Attributes | undefined): readonly [End, End] {
+function endsOf(tuple: Attributes | undefined): readonly [TrackedEnd, TrackedEnd] {
   const ips = tuple?.nested(CTA.TUPLE_IP);
   const ports = tuple?.nested(CTA_PROTO.TUPLE);
   const endOf = (ipv4: number, ipv6: number, port: number) => ({
@@ -295,11 +299,11 @@ function endsOf(tuple: Attributes | undefined): readonly [End, End] {
   ];
 }
 
-function hasLabel({ attributes }: Message, label: number): boolean {
+function hasLabel({ attributes }: NetlinkMessage, label: number): boolean {
   return ((attributes.bytes(CTA.LABELS)?.[label >> 3] ?? 0) & (1 << (label & 7))) !== 0;
 }
 
-function sendersOf({ attributes }: Message): readonly string[] {
+function sendersOf({ attributes }: NetlinkMessage): readonly string[] {
   return [CTA.TUPLE_ORIG, CTA.TUPLE_REPLY].flatMap((direction) => {
     const ends = attributes.nested(direction)?.nested(CTA.TUPLE_IP);
     return decodeIp(ends?.bytes(CTA.IP_V4_SRC) ?? ends?.bytes(CTA.IP_V6_SRC)) ?? [];
@@ -310,7 +314,7 @@ function sendersOf({ attributes }: Message): readonly string[] {
  * Throws if the kernel refused a request. ENOENT and EEXIST are ignored, because an
  * entry may expire before it is changed, or a packet may create it before it is added.
  */
-function assertAccepted(verb: string, refusals: readonly Refusal[]): void {
+function assertAccepted(verb: string, refusals: readonly NetlinkRefusal[]): void {
   const failure = refusals
     .map(({ errno }) => describeErrno(errno))
     .find(({ name }) => name !== "ENOENT" && name !== "EEXIST");

@@ -11,7 +11,7 @@
  */
 import { isSameJson } from "../../base/json/values.ts";
 import { accept, type Match, match, type Rule, type Statement } from "../nftables/rules.ts";
-import { type Selector, selectors } from "../nftables/selectors.ts";
+import { type PacketSelector, selectors } from "../nftables/selectors.ts";
 import type { SharedFamily } from "./stages.ts";
 
 type Version = "ipv4" | "ipv6";
@@ -52,7 +52,7 @@ function exitWith(version: Rule, tests: readonly Match[] | undefined): readonly 
   // matches. Matches on the same field are adjacent, so that they share one load instruction. Comparisons come before
   // set lookups, because they are cheaper.
   const costOf = (test: Match) => (typeof test.operand === "string" ? 0 : 1);
-  const ofName = (field: Selector) =>
+  const ofName = (field: PacketSelector) =>
     tests.filter((test) => test.match === field).toSorted((a, b) => costOf(a) - costOf(b));
   const byName = [...new Set(tests.map((test) => test.match))].flatMap((field) =>
     field === "iifname" || field === "oifname" ? ofName(field) : [],
@@ -137,7 +137,7 @@ function canMatch(rule: Rule, version: Version): boolean {
   for (const statement of rule) {
     if (!isMatch(statement)) return true;
     if (isVersionMatch(statement) && statement.operand !== version) return false;
-    const fields = [statement.match].flat().filter((field): field is Selector => typeof field === "string");
+    const fields = [statement.match].flat().filter((field): field is PacketSelector => typeof field === "string");
     if (fields.some((field) => (versionOfHeader[selectors[field].of ?? ""] ?? version) !== version)) return false;
   }
   return true;

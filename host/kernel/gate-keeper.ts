@@ -17,7 +17,7 @@ import { listRules } from "../nftables/listing.ts";
 import {
   accept,
   addToMark,
-  isLoopback,
+  isLoopbackInterface,
   labelConnection,
   match,
   type NamedSet,
@@ -28,7 +28,7 @@ import { gateTableName as name } from "../nftables/transaction.ts";
 import { oneAtATime } from "../serialize.ts";
 import { separateStages } from "./stages.ts";
 import { type ChainSpec, setOf, type TableSpec } from "./state.ts";
-import { namesIn, tableChanges } from "./tables.ts";
+import { objectNamesIn, tableChanges } from "./tables.ts";
 import { type KernelWatch, linkSummaries, watchKernel } from "./watch.ts";
 
 export interface GateDeps {
@@ -65,7 +65,7 @@ function labelling(hasLabels: boolean): TableSpec {
     match("oifname", "!=", bridge),
   );
   const rules = [
-    [isLoopback("meta oif"), accept],
+    [isLoopbackInterface("meta oif"), accept],
     // This rule labels every packet's connection, because the label statement precedes the matches.
     [...label, ...isElsewhere, accept],
     [addToMark(acceptedMark)],
@@ -104,7 +104,7 @@ export class GateKeeper {
   open(): Promise<void> {
     return this.#serialize(async () => {
       this.#written = await this.#marking();
-      await commit(tableChanges(await namesIn(this.#written, this.#netns), this.#written), this.#netns);
+      await commit(tableChanges(await objectNamesIn(this.#written, this.#netns), this.#written), this.#netns);
     });
   }
 
@@ -198,7 +198,7 @@ async function writeUnlessChanged(table: TableSpec, watch: KernelWatch): Promise
     try {
       // Change the table in place instead of recreating it, so that it remains the oldest table. A flush of the ruleset
       // removes the oldest tables first, so the gate then shuts before other rules disappear.
-      const changes = tableChanges(await namesIn(table), table, seen);
+      const changes = tableChanges(await objectNamesIn(table), table, seen);
       // Another program's transaction may have raised the generation, but not have sent its notifications yet. This dry
       // run blocks until that transaction has finished, so that `watch` sees it.
       await check(changes);

@@ -5,7 +5,7 @@
  */
 
 import { IFLA, ifinfomsgBytes, type LinkSummary, linkQuestion, RTM, summaryOf } from "../netlink/link-message.ts";
-import type { Message } from "../netlink/message.ts";
+import type { NetlinkMessage } from "../netlink/message.ts";
 import { AF_BRIDGE, attributesOf, dump } from "../netlink/rtnetlink.ts";
 import { mapInSlices } from "../slices.ts";
 
@@ -34,7 +34,7 @@ export class LinkCopy {
   /** The links by interface index. Undefined before the first dump, and after notifications were lost. */
   links: Map<number, LinkSummary> | undefined;
   /** The notifications that arrived during a dump. They are applied afterwards, because the dump may be older. */
-  #backlog: Message[] | undefined;
+  #backlog: NetlinkMessage[] | undefined;
 
   /** Fills `links`, unless notifications are lost meanwhile. Calls must not overlap. @throws HOST_NETLINK_REFUSED */
   async load(): Promise<void> {
@@ -56,7 +56,7 @@ export class LinkCopy {
   }
 
   /** Takes a notification about a link, its settings or its IPv6 routes, and returns the kinds of the change. */
-  apply(message: Message): readonly InterfaceChange[] {
+  apply(message: NetlinkMessage): readonly InterfaceChange[] {
     const { links } = this;
     if (links === undefined) {
       this.#backlog?.push(message);
@@ -75,7 +75,7 @@ export class LinkCopy {
   }
 }
 
-function applyLink(links: Map<number, LinkSummary>, message: Message): readonly InterfaceChange[] {
+function applyLink(links: Map<number, LinkSummary>, message: NetlinkMessage): readonly InterfaceChange[] {
   const attributes = attributesOf(message, ifinfomsgBytes);
   // Ignore changes of offload features: the kernel announces them for a bridge whenever a port is added or removed.
   if (attributes.hostU32(IFLA.EVENT) === IFLA_EVENT_FEATURES) return [];

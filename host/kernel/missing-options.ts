@@ -9,7 +9,7 @@ import { WeaveError } from "../../base/error.ts";
 import { openInjector } from "../filter/bpf.ts";
 import { addLink } from "../netlink/link.ts";
 import { listRoutingRules } from "../netlink/routing-rule.ts";
-import type { Family } from "../nftables/compile.ts";
+import type { TableFamily } from "../nftables/compile.ts";
 import { check } from "../nftables/kernel.ts";
 import * as rules from "../nftables/rules.ts";
 import { Transaction } from "../nftables/transaction.ts";
@@ -20,7 +20,7 @@ type Question = () => unknown;
 
 /** Objects for an nftables table. The kernel refuses them if it lacks the option. */
 interface Sample {
-  readonly family: Family;
+  readonly family: TableFamily;
   readonly add: (to: Transaction) => void;
 }
 
@@ -28,8 +28,8 @@ interface Sample {
 const unsupported = ["ENOENT", "ENOTSUP", "EAFNOSUPPORT", "EPROTONOSUPPORT", "EINVAL", "ENODEV"];
 const tableName = "options_of_weave";
 
-const table = (family: Family, add: Sample["add"] = () => {}): Sample => ({ family, add });
-const rule = (statement: rules.Statement, family: Family = "inet") =>
+const table = (family: TableFamily, add: Sample["add"] = () => {}): Sample => ({ family, add });
+const rule = (statement: rules.Statement, family: TableFamily = "inet") =>
   table(family, (to) => to.addRule("sample", [statement]));
 /**
  * Tests for a kind of link without creating one. The MAC is a multicast address, so a kernel that supports the kind
@@ -121,7 +121,7 @@ export async function missingOptions(ids: readonly OptionId[] = allOptions): Pro
   return ids.filter((id) => failed.has(id) && !failed.has(prerequisites[id])).map((id) => kernelOptions[id]);
 }
 
-function accepts(family: Family, samples: readonly Sample[]): Promise<boolean> {
+function accepts(family: TableFamily, samples: readonly Sample[]): Promise<boolean> {
   const to = new Transaction({ family, name: tableName });
   to.addTable();
   to.addChain("sample");

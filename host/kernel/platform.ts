@@ -11,10 +11,14 @@ import { announceUnknownChanges, kernelRevision, watchKernel } from "./watch.ts"
 
 export interface KernelPlatform {
   readonly clock: Clock;
-  tablesOf(netns: string | undefined): Pick<TableWriter, "write">;
+  createTableWriter(netns: string | undefined): Pick<TableWriter, "write">;
   /** Creates the writer of one owner's sysctls, addresses and routes. */
-  routingOf(owner: string, netns: string | undefined, sysctls: KeptSysctls): Pick<Routing, "want" | "doubt" | "write">;
-  gateOf(netns: string | undefined, protections: Protections): Pick<GateKeeper, keyof GateKeeper>;
+  createRouting(
+    owner: string,
+    netns: string | undefined,
+    sysctls: KeptSysctls,
+  ): Pick<Routing, "want" | "doubt" | "write">;
+  createGateKeeper(netns: string | undefined, protections: Protections): Pick<GateKeeper, keyof GateKeeper>;
   readonly sysctlRestorer: typeof sysctlRestorer;
   readonly watchKernel: typeof watchKernel;
   readonly kernelRevision: typeof kernelRevision;
@@ -23,9 +27,9 @@ export interface KernelPlatform {
 
 export const realKernelPlatform: KernelPlatform = {
   clock: systemClock,
-  tablesOf: (netns) => new TableWriter(netns),
-  routingOf: (_owner, netns, sysctls) => new Routing(netns, sysctls),
-  gateOf: (netns, protections) => new GateKeeper(netns, protections),
+  createTableWriter: (netns) => new TableWriter(netns),
+  createRouting: (_owner, netns, sysctls) => new Routing(netns, sysctls),
+  createGateKeeper: (netns, protections) => new GateKeeper(netns, protections),
   sysctlRestorer,
   watchKernel,
   kernelRevision,

@@ -48,7 +48,7 @@ export class Reconciler implements Kernel, Activity {
   readonly refusedPrograms = new RefusedPrograms();
   readonly sysctls: KeptSysctls;
   readonly tables: Pick<TableWriter, "write">;
-  readonly gate: ReturnType<KernelPlatform["gateOf"]>;
+  readonly gate: ReturnType<KernelPlatform["createGateKeeper"]>;
   readonly #platform: KernelPlatform;
   readonly #owners = new Map<string, Owner>();
   #report: (event: EventOutput) => void = () => {};
@@ -71,9 +71,9 @@ export class Reconciler implements Kernel, Activity {
   constructor(netns: string | undefined, platform: KernelPlatform) {
     this.netns = netns;
     this.sysctls = new KeptSysctls(netns);
-    this.tables = platform.tablesOf(netns);
+    this.tables = platform.createTableWriter(netns);
     this.#platform = platform;
-    this.gate = platform.gateOf(netns, this.protections);
+    this.gate = platform.createGateKeeper(netns, this.protections);
     this.#controllers = new Controllers({
       clock: platform.clock,
       event: (output) => this.#report(output),
@@ -158,7 +158,7 @@ export class Reconciler implements Kernel, Activity {
     const owner = getOrCreate(
       this.#owners,
       name,
-      () => new Owner(this, this.#platform.routingOf(name, this.netns, this.sysctls)),
+      () => new Owner(this, this.#platform.createRouting(name, this.netns, this.sysctls)),
     );
     owner.want(wanted);
     await this.#reconcile(name, owner);
@@ -284,7 +284,7 @@ class Owner {
   /** The number of writes that repaired state which another program had changed. */
   changes = 0;
   hasRemovedAddress = false;
-  readonly routing: ReturnType<KernelPlatform["routingOf"]>;
+  readonly routing: ReturnType<KernelPlatform["createRouting"]>;
   readonly reconcile = coalesced(() => this.#write());
   readonly #tables: Reconciler["tables"];
   readonly #protections: Protections;

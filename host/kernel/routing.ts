@@ -6,7 +6,7 @@
 import { familyOf, ipFamilies } from "../../base/ip.ts";
 import { pushAll } from "../../base/lists.ts";
 import { KeptSysctls, readSysctl } from "../devices/sysctl.ts";
-import { type Address, addAddresses, listAddresses } from "../netlink/address.ts";
+import { addAddresses, type InterfaceAddress, listAddresses } from "../netlink/address.ts";
 import { getLink, type LinkReader, linkReader } from "../netlink/link.ts";
 import { type MacEntry, replaceMacEntries } from "../netlink/neighbour.ts";
 import { listRoutes, mainTable, ownProtocol, type RouteSelection, replaceRoutes } from "../netlink/route.ts";
@@ -40,7 +40,7 @@ export class Routing {
   readonly #ruleTables = new Set<number>();
   readonly #labels = new Set<string>();
   /** The addresses that the owner has declared so far, and that may still be configured in the kernel. */
-  #former: readonly Address[] = [];
+  #former: readonly InterfaceAddress[] = [];
   /** The MAC entries that were written to the kernel, as JSON. They are never read back. */
   #macEntries: ReadonlySet<string> = new Set();
 

@@ -14,14 +14,14 @@ import { hash } from "node:crypto";
 import { getOrCreate, setLatest } from "../../base/maps.ts";
 import { commit } from "../nftables/kernel.ts";
 import { type ListedChain, listAllCounters, listChains, listSets } from "../nftables/listing.ts";
-import { accept, dropCounter, isLoopback, jump, type Rule, type Statement } from "../nftables/rules.ts";
+import { accept, dropCounter, isLoopbackInterface, jump, type Rule, type Statement } from "../nftables/rules.ts";
 import { fullNameIn, hooks, splitFullName, type Table, Transaction } from "../nftables/transaction.ts";
 import { oneAtATime } from "../serialize.ts";
 import { earlyExits } from "./early-exit.ts";
 import { type Sections, shortcutFor } from "./shortcut.ts";
 import { type BaseChain, baseChains, type SharedFamily } from "./stages.ts";
 import { type ChainSpec, sharedTableName, type TableSpec } from "./state.ts";
-import { addTableChanges, isSame, type Names, succeeds, textOf } from "./table-changes.ts";
+import { addTableChanges, comparableText, isSame, succeeds, type TableObjectNames } from "./table-changes.ts";
 
 /**
  * Maps the full name of each entry chain (a chain to which a base chain jumps) to its section, the part of the shared
@@ -176,7 +176,7 @@ interface Found {
   readonly sets: readonly string[];
 }
 
-interface SectionNames extends Pick<Names, "chains" | "sets"> {
+interface SectionNames extends Pick<TableObjectNames, "chains" | "sets"> {
   readonly counters: readonly { readonly name: string }[];
 }
 
@@ -267,7 +267,7 @@ function rulesOf(chain: BaseChain, entries: Entries): readonly Rule[] {
 function digestOf(section: TableSpec): string {
   return getOrCreate(digests, section, () => {
     const counted = section.sets?.flatMap(({ name, hasCounters }) => (hasCounters ? name : []));
-    return hash("sha256", section.chains.map(textOf).join() + JSON.stringify([counted, section.commonPackets]));
+    return hash("sha256", section.chains.map(comparableText).join() + JSON.stringify([counted, section.commonPackets]));
   });
 }
 
@@ -277,7 +277,7 @@ function deriveRules({ family, hook, stages, skipsLoopback }: BaseChain, entries
   const names = stages.flatMap((stage) => sorted.filter((name) => splitFullName(name).name === stage));
   if (names.length === 0) return [];
   const loopbackExit = skipsLoopback
-    ? [[isLoopback(hook.hook === "prerouting" ? "meta iif" : "meta oif"), accept]]
+    ? [[isLoopbackInterface(hook.hook === "prerouting" ? "meta iif" : "meta oif"), accept]]
     : [];
   const jumps = names.map((name): Rule => [jump(name)]);
   if (names.some((name) => entries.get(name) === undefined)) return [...loopbackExit, ...jumps];

@@ -9,7 +9,7 @@ import type { Millis } from "../../base/time.ts";
 import type { KeptSysctls } from "../devices/sysctl.ts";
 import type { RefusedPrograms } from "../filter/gate.ts";
 import type { Protections } from "../filter/protections.ts";
-import type { Address } from "../netlink/address.ts";
+import type { InterfaceAddress } from "../netlink/address.ts";
 import type { MacEntry } from "../netlink/neighbour.ts";
 import type { Route } from "../netlink/route.ts";
 import type { RoutingRule } from "../netlink/routing-rule.ts";
@@ -91,13 +91,13 @@ export interface RoutingState {
         /** Claims the IPv4 addresses with these labels. An address's default label is the name of its device. */
         readonly addressLabels?: readonly string[];
         /** Claims the addresses that are equal to these addresses. */
-        readonly addresses?: readonly Address[];
+        readonly addresses?: readonly InterfaceAddress[];
       }
     | undefined;
   /** Sysctl values by path below /proc/sys. A sysctl that is no longer declared keeps its last value. */
   readonly sysctls?: Readonly<Record<string, string>> | undefined;
   /** Interface addresses. They must be in the canonical text form of base/ip.ts. */
-  readonly addresses?: readonly Address[] | undefined;
+  readonly addresses?: readonly InterfaceAddress[] | undefined;
   /** Static entries for the MACs of next hops. An entry is removed only together with its device. */
   readonly macEntries?: readonly MacEntry[] | undefined;
   /** The wanted routes. Outside the claimed tables, a route is removed only with its device or its source address. */

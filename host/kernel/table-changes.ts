@@ -6,7 +6,7 @@ import type { Transaction } from "../nftables/transaction.ts";
 import type { SetSpec, TableSpec } from "./state.ts";
 
 /** The names of a table's chains and sets, for a table whose rules and elements are unknown. */
-export interface Names {
+export interface TableObjectNames {
   readonly chains: readonly { readonly name: string; readonly rules?: undefined }[];
   readonly sets: readonly { readonly name: string; readonly elements?: undefined; readonly revision?: undefined }[];
 }
@@ -15,7 +15,11 @@ export interface Names {
  * Adds to the transaction `to` the commands that turn `present` into `wanted`. `present` is undefined for an empty
  * table. Counters, and the elements of sets that packets fill, are kept.
  */
-export function addTableChanges(to: Transaction, present: TableSpec | Names | undefined, wanted: TableSpec): void {
+export function addTableChanges(
+  to: Transaction,
+  present: TableSpec | TableObjectNames | undefined,
+  wanted: TableSpec,
+): void {
   const known = present !== undefined && "family" in present ? present : undefined;
   const chains = new Map((present?.chains ?? []).map((chain) => [chain.name, chain]));
   const sets = new Map((present?.sets ?? []).map((set) => [set.name, set]));
@@ -67,11 +71,12 @@ function changeElements(to: Transaction, set: SetSpec, present: readonly Element
 /** Caches the JSON text of each object, because an owner with many set elements passes the same objects repeatedly. */
 const texts = new WeakMap<object, string>();
 
-export function textOf(value: object): string {
+export function comparableText(value: object): string {
   return getOrCreate(texts, value, () => JSON.stringify(value));
 }
 
-export const isSame = (a: object, b: object | undefined) => a === b || (b !== undefined && textOf(a) === textOf(b));
+export const isSame = (a: object, b: object | undefined) =>
+  a === b || (b !== undefined && comparableText(a) === comparableText(b));
 
 /** Returns the elements that are not in `others`, without duplicates. */
 function missingIn(elements: readonly Element[], others: readonly Element[]): readonly Element[] {
@@ -79,7 +84,7 @@ function missingIn(elements: readonly Element[], others: readonly Element[]): re
   // usually skips many.
   const differsAt = elements.findIndex((element, at) => element !== others[at]);
   if (differsAt < 0) return [];
-  const missing = new Map(elements.slice(differsAt).map((element) => [textOf(element), element]));
-  for (const element of others) missing.delete(textOf(element));
+  const missing = new Map(elements.slice(differsAt).map((element) => [comparableText(element), element]));
+  for (const element of others) missing.delete(comparableText(element));
   return [...missing.values()];
 }

@@ -11,7 +11,7 @@ import { type Table, Transaction } from "../nftables/transaction.ts";
 import { SharedTable } from "./shared-tables.ts";
 import type { SharedFamily } from "./stages.ts";
 import type { TableSpec } from "./state.ts";
-import { addTableChanges, type Names, succeeds } from "./table-changes.ts";
+import { addTableChanges, succeeds, type TableObjectNames } from "./table-changes.ts";
 import { isOwnTable } from "./watch.ts";
 
 export const tableId = ({ family, name, section = "" }: Table): string => `${family} ${name} ${section}`;
@@ -50,7 +50,7 @@ async function writeWholeTable(wanted: TableSpec, known: TableSpec | undefined, 
   }
   // Rewrite the table in place to keep its counters and dynamic sets, unless this process has removed it before.
   const mayExist = known?.chains.length !== 0;
-  if (mayExist && (await succeeds(commit(tableChanges(await namesIn(wanted, netns), wanted), netns)))) return;
+  if (mayExist && (await succeeds(commit(tableChanges(await objectNamesIn(wanted, netns), wanted), netns)))) return;
   // Recreate the table. This is also needed if an existing set or chain has a wanted name, but another type or hook.
   await commit(tableChanges(undefined, wanted), netns);
 }
@@ -74,7 +74,7 @@ function ownedTable(wanted: TableSpec): Transaction {
   return to;
 }
 
-export async function namesIn(table: Table, netns?: string): Promise<Names> {
+export async function objectNamesIn(table: Table, netns?: string): Promise<TableObjectNames> {
   const chains = (await listChains(netns)).filter((chain) => tableId(chain.table) === tableId(table));
   // Skip anonymous sets, which the kernel deletes with their rules.
   return { chains, sets: (await listSets(table, netns)).filter(({ name }) => !name.startsWith("__")) };
@@ -85,7 +85,7 @@ export async function namesIn(table: Table, netns?: string): Promise<Names> {
  * @param generation if given, the kernel refuses the transaction unless the ruleset still has this generation
  */
 export function tableChanges(
-  present: TableSpec | Names | undefined,
+  present: TableSpec | TableObjectNames | undefined,
   wanted: TableSpec,
   generation?: number,
 ): Transaction {

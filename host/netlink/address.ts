@@ -3,19 +3,19 @@
 import { type Cidr, parseAddressWithPrefix } from "../../base/address.ts";
 import { familyOf, ipOf, lengthOf, type Prefix } from "../../base/ip.ts";
 import { mapInSlices } from "../slices.ts";
-import { indexesOf, type LinkReader, linkReader, namesOf } from "./link.ts";
+import { indexesOf, interfaceNames, type LinkReader, linkReader } from "./link.ts";
 import {
   AF_INET,
   AF_INET6,
   attributesOf,
+  buildDeletion,
   decodeIp,
-  deletionOf,
   dump,
   encodeIp,
   type Listed,
   NLM_F_CREATE,
   NLM_F_REPLACE,
-  type Request,
+  type RtnetlinkRequest,
   send,
   struct,
 } from "./rtnetlink.ts";
@@ -27,7 +27,7 @@ const RT_SCOPE = { UNIVERSE: 0, LINK: 253 };
 const ifaddrmsgBytes = 8;
 const cacheInfoBytes = 16;
 
-export interface Address {
+export interface InterfaceAddress {
   readonly device: string;
   /** The address with its prefix length, such as `10.32.0.5/12`. */
   readonly address: string;
@@ -41,10 +41,10 @@ export interface Address {
    * The same address on another device, which must remain the device that the kernel finds for it. Programs name the
    * interface for IPv4 multicast by its address, and the kernel takes the device that got the address last.
    */
-  readonly original?: Address;
+  readonly original?: InterfaceAddress;
 }
 
-interface ListedAddress extends Address, Listed {
+interface ListedAddress extends InterfaceAddress, Listed {
   /** The address is usable: it is not tentative, a duplicate or deprecated (RFC 4862). */
   readonly isPreferred: boolean;
   /** An IPv6 privacy address, which the kernel replaces within a day (RFC 8981). */
@@ -60,7 +60,7 @@ export async function listAddresses(
   const index = device === undefined ? 0 : (await indexesOf([device], netns, readLinks))(device);
   const header = struct(ifaddrmsgBytes, [], { 4: index });
   const messages = await dump({ what: "list addresses", type: RTM.GETADDR, header, tolerated: ["ENODEV"] }, netns);
-  const names = await namesOf(
+  const names = await interfaceNames(
     messages.map(({ body }) => body.readUInt32LE(4)),
     netns,
     readLinks,
@@ -71,7 +71,7 @@ export async function listAddresses(
     if (name === undefined || (family !== AF_INET && family !== AF_INET6)) return [];
     const attributes = attributesOf(message, ifaddrmsgBytes);
     const address = `${decodeIp(attributes.bytes(IFA.LOCAL) ?? attributes.bytes(IFA.ADDRESS))}/${length}`;
-    const deletion = deletionOf(message, `the address ${address} of ${name}`);
+    const deletion = buildDeletion(message, `the address ${address} of ${name}`);
     return {
       device: name,
       address,
@@ -97,7 +97,7 @@ export async function ipv4Addresses(device: string, netns?: string): Promise<rea
  * @throws HOST_NETLINK_REFUSED
  */
 export async function addAddresses(
-  addresses: readonly Address[],
+  addresses: readonly InterfaceAddress[],
   netns?: string,
   readLinks?: LinkReader,
 ): Promise<void> {
@@ -106,8 +106,8 @@ export async function addAddresses(
     netns,
     readLinks,
   );
-  const add = (address: Address) => additionOf(address, indexOf(address.device));
-  const remove = (address: Address): Request => ({
+  const add = (address: InterfaceAddress) => additionOf(address, indexOf(address.device));
+  const remove = (address: InterfaceAddress): RtnetlinkRequest => ({
     ...add(address),
     what: `delete the address ${address.address} of ${address.device}`,
     type: RTM.DELADDR,
@@ -124,7 +124,10 @@ export async function addAddresses(
   await send(requests, netns);
 }
 
-function additionOf({ device, address, isLocal, label, isDeprecated }: Address, deviceIndex: number): Request {
+function additionOf(
+  { device, address, isLocal, label, isDeprecated }: InterfaceAddress,
+  deviceIndex: number,
+): RtnetlinkRequest {
   const { family, bytes, length } = encodeIp(address);
   const start = [family, length, family === AF_INET6 ? IFA_F.NODAD : 0, isLocal ? RT_SCOPE.LINK : RT_SCOPE.UNIVERSE];
   return {

@@ -1,6 +1,6 @@
 /** The rtnetlink message that describes a link: its constants, the request for it, and the fields the router caches. */
-import type { Message, MessageWriter } from "./message.ts";
-import { attributesOf, type Request, struct } from "./rtnetlink.ts";
+import type { MessageWriter, NetlinkMessage } from "./message.ts";
+import { attributesOf, type RtnetlinkRequest, struct } from "./rtnetlink.ts";
 
 export const RTM = { NEWLINK: 16, DELLINK: 17, GETLINK: 18 };
 export const IFLA = {
@@ -39,7 +39,7 @@ export interface LinkSummary {
   readonly masterIndex: number;
 }
 
-export function summaryOf(message: Message): LinkSummary {
+export function summaryOf(message: NetlinkMessage): LinkSummary {
   const attributes = attributesOf(message, ifinfomsgBytes);
   return {
     index: message.body.readUInt32LE(4),
@@ -52,7 +52,7 @@ export function summaryOf(message: Message): LinkSummary {
 }
 
 /** Builds an RTM_GETLINK request. `selection` adds attributes by which the kernel filters the links. */
-export function linkQuestion(selection?: (to: MessageWriter) => void): Request {
+export function linkQuestion(selection?: (to: MessageWriter) => void): RtnetlinkRequest {
   return {
     what: "read the interfaces",
     type: RTM.GETLINK,

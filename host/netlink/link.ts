@@ -16,7 +16,7 @@ import {
   summaryOf,
 } from "./link-message.ts";
 import { type LinkOptions, type PortOptions, readOptions, writeOptions } from "./link-options.ts";
-import type { Message, MessageWriter } from "./message.ts";
+import type { MessageWriter, NetlinkMessage } from "./message.ts";
 import {
   AF_INET6,
   attributesOf,
@@ -27,7 +27,7 @@ import {
   get,
   NLM_F_CREATE,
   NLM_F_EXCL,
-  type Request,
+  type RtnetlinkRequest,
   send,
   struct,
 } from "./rtnetlink.ts";
@@ -131,7 +131,7 @@ export function linkReader(netns?: string): LinkReader {
 }
 
 /** Maps interface indexes to names. Indexes of links that do not exist are left out. */
-export async function namesOf(
+export async function interfaceNames(
   indexes: readonly number[],
   netns?: string,
   readLinks = linkReader(netns),
@@ -208,7 +208,7 @@ export async function deleteLinkOfKind(name: string, kind: string, netns?: strin
   if ((await getLink(name, netns))?.kind === kind) await deleteLink(name, netns);
 }
 
-function change(name: string, settings: LinkSettings, masterIndex: number): Request {
+function change(name: string, settings: LinkSettings, masterIndex: number): RtnetlinkRequest {
   const { isUp, hasArp, mac, mtu, gsoMaxSize, txQueueLength, alias, master, kind, options = {}, port } = settings;
   const flags = (isUp === true ? IFF.UP : 0) | (hasArp === false ? IFF.NOARP : 0);
   const changedFlags = (isUp === undefined ? 0 : IFF.UP) | (hasArp === undefined ? 0 : IFF.NOARP);
@@ -243,15 +243,15 @@ function linkNamed(name = ""): Uint8Array {
   return Buffer.concat([struct(ifinfomsgBytes + 4, [], { 16: (4 + text.length) | (IFLA.IFNAME << 16) }), text]);
 }
 
-async function findMessage(name: string, netns: string | undefined): Promise<Message | undefined> {
+async function findMessage(name: string, netns: string | undefined): Promise<NetlinkMessage | undefined> {
   if (Buffer.byteLength(name) > nameBytesMax) return undefined;
   const named = linkQuestion((to) => to.text(IFLA.IFNAME, name));
   return get(named, netns);
 }
 
-async function linksIn(messages: readonly Message[], netns: string | undefined): Promise<readonly Link[]> {
+async function linksIn(messages: readonly NetlinkMessage[], netns: string | undefined): Promise<readonly Link[]> {
   const links = await mapInSlices(messages, (message) => ({ message, ...summaryOf(message) }));
-  const masters = await namesOf(
+  const masters = await interfaceNames(
     links.map(({ masterIndex }) => masterIndex),
     netns,
   );

@@ -122,7 +122,7 @@ export class MessageWriter {
   }
 }
 
-export interface Message {
+export interface NetlinkMessage {
   readonly type: number;
   readonly flags: number;
   /** The sequence number of the request that this message answers. */
@@ -135,7 +135,7 @@ export interface Message {
 }
 
 /** Iterates over the netlink messages in a buffer. It stops at a truncated message. */
-export function* messagesIn(bytes: Buffer): Generator<Message> {
+export function* messagesIn(bytes: Buffer): Generator<NetlinkMessage> {
   for (let at = 0; at + 16 <= bytes.length; ) {
     const length = bytes.readUInt32LE(at);
     if (length < 16 || at + length > bytes.length) return;

@@ -2,20 +2,20 @@
  * Neighbours (ip-neighbour(8)), and the forwarding and multicast databases of bridges and VXLAN devices (bridge(8)).
  */
 import { mapInSlices } from "../slices.ts";
-import { indexesOf, namesOf } from "./link.ts";
-import type { Message, MessageWriter } from "./message.ts";
+import { indexesOf, interfaceNames } from "./link.ts";
+import type { MessageWriter, NetlinkMessage } from "./message.ts";
 import {
   AF_BRIDGE,
   attributesOf,
+  buildDeletion,
   decodeIp,
   decodeMac,
-  deletionOf,
   dump,
   encodeIp,
   encodeMac,
   NLM_F_CREATE,
   NLM_F_REPLACE,
-  type Request,
+  type RtnetlinkRequest,
   send,
   struct,
 } from "./rtnetlink.ts";
@@ -64,14 +64,14 @@ export function deleteMacEntries(entries: readonly MacEntry[], netns?: string): 
 
 async function change(
   entries: readonly MacEntry[],
-  how: Pick<Request, "type" | "flags">,
+  how: Pick<RtnetlinkRequest, "type" | "flags">,
   netns?: string,
 ): Promise<void> {
   const indexOf = await indexesOf(
     entries.map(({ device }) => device),
     netns,
   );
-  const requests = entries.map(({ kind, mac, device, address }): Request => {
+  const requests = entries.map(({ kind, mac, device, address }): RtnetlinkRequest => {
     const ip = address === undefined ? undefined : encodeIp(address);
     const { state, flags } = kinds[kind];
     const family = kind === "neighbour" ? (ip?.family ?? 0) : AF_BRIDGE;
@@ -92,7 +92,7 @@ async function change(
 /** Deletes the neighbour entries of these addresses, and resolves them again at once. @throws HOST_NETLINK_REFUSED */
 export async function resolveNeighbours(device: string, addresses: readonly string[]): Promise<void> {
   const index = (await indexesOf([device]))(device);
-  const requests = addresses.map(encodeIp).flatMap(({ family, bytes }): readonly Request[] => {
+  const requests = addresses.map(encodeIp).flatMap(({ family, bytes }): readonly RtnetlinkRequest[] => {
     const common = {
       what: `ask for a neighbour on ${device}`,
       header: struct(ndmsgBytes, [family], { 4: index, 8: NTF.USE << 16 }),
@@ -113,7 +113,7 @@ export async function resolveNeighbours(device: string, addresses: readonly stri
  * @throws HOST_NETLINK_REFUSED
  */
 export async function dropWaitingPackets(isMeant: (deviceIndex: number) => boolean, netns?: string): Promise<void> {
-  const question: Request = {
+  const question: RtnetlinkRequest = {
     what: "list neighbours",
     type: RTM.GETNEIGH,
     header: struct(ndmsgBytes, []),
@@ -121,12 +121,12 @@ export async function dropWaitingPackets(isMeant: (deviceIndex: number) => boole
   };
   const waiting = await dump(question, netns);
   await send(
-    waiting.map((message) => deletionOf(message, "a neighbour")),
+    waiting.map((message) => buildDeletion(message, "a neighbour")),
     netns,
   );
 }
 
-export interface ForwardingEntry {
+export interface FdbEntry {
   readonly mac: string;
   readonly device: string;
   /** The name of the bridge, if the entry is in a bridge's forwarding database. */
@@ -136,7 +136,7 @@ export interface ForwardingEntry {
 }
 
 /** Lists the forwarding databases (FDB) of all bridges and VXLAN devices. @throws HOST_NETLINK_REFUSED */
-export async function listForwardingEntries(netns?: string): Promise<readonly ForwardingEntry[]> {
+export async function listForwardingEntries(netns?: string): Promise<readonly FdbEntry[]> {
   const header = struct(ndmsgBytes, [AF_BRIDGE]);
   const messages = await dump({ what: "list forwarding entries", type: RTM.GETNEIGH, header }, netns);
   const indexes = new Set<number>();
@@ -147,7 +147,7 @@ export async function listForwardingEntries(netns?: string): Promise<readonly Fo
     indexes.add(device).add(bridge);
     return { attributes, device, bridge };
   });
-  const names = await namesOf([...indexes], netns);
+  const names = await interfaceNames([...indexes], netns);
   return mapInSlices(entries, ({ attributes, device, bridge }) => ({
     mac: decodeMac(attributes.bytes(NDA.LLADDR)),
     device: names.get(device) ?? "",
@@ -172,7 +172,7 @@ export async function listGroupEntries(netns?: string): Promise<readonly GroupEn
     port: entry.readUInt32LE(0),
     group: decodeIp(entry.subarray(8, 8 + (groupBytes[entry.readUInt16BE(24)] ?? 0))),
   }));
-  const names = await namesOf(
+  const names = await interfaceNames(
     entries.flatMap(({ bridge, port }) => [bridge, port]),
     netns,
   );
@@ -182,7 +182,9 @@ export async function listGroupEntries(netns?: string): Promise<readonly GroupEn
 }
 
 /** Each `entry` is a struct br_mdb_entry: the port's index at offset 0, the group at 8, and its EtherType at 24. */
-function* groupEntriesIn(messages: readonly Message[]): Generator<{ readonly bridge: number; readonly entry: Buffer }> {
+function* groupEntriesIn(
+  messages: readonly NetlinkMessage[],
+): Generator<{ readonly bridge: number; readonly entry: Buffer }> {
   for (const message of messages)
     for (const group of attributesOf(message, brPortMsgBytes).nested(MDBA_MDB)?.items() ?? [])
       for (const { whole } of group.items()) yield { bridge: message.body.readUInt32LE(4), entry: whole };

@@ -2,21 +2,21 @@
 
 import type { IpFamily } from "../../base/ip.ts";
 import { forEachSlice, mapInSlices } from "../slices.ts";
-import { indexesOf, type LinkReader, namesOf } from "./link.ts";
-import type { Message } from "./message.ts";
+import { indexesOf, interfaceNames, type LinkReader } from "./link.ts";
+import type { NetlinkMessage } from "./message.ts";
 import {
   AF_INET,
   AF_INET6,
   attributesOf,
+  buildDeletion,
   decodeIp,
-  deletionOf,
   dump,
   encodeIp,
   get,
   type Listed,
   NLM_F_CREATE,
   NLM_F_REPLACE,
-  type Request,
+  type RtnetlinkRequest,
   send,
   struct,
 } from "./rtnetlink.ts";
@@ -104,7 +104,7 @@ export async function listRoutes(
   readLinks?: LinkReader,
 ): Promise<readonly ListedRoute[]> {
   const wanted = family === "IPv4" ? AF_INET : AF_INET6;
-  const question: Request = {
+  const question: RtnetlinkRequest = {
     what: "list routes",
     type: RTM.GETROUTE,
     header: struct(rtmsgBytes, [wanted, 0, 0, 0, 0, protocol]),
@@ -122,7 +122,7 @@ export async function listRoutes(
 
 /** The route that a packet to this address would take; undefined if there is none. @throws HOST_NETLINK_REFUSED */
 export function routeTo(address: string, netns?: string): Promise<Route | undefined> {
-  return routeOf({ to: address }, netns);
+  return lookUpRoute({ to: address }, netns);
 }
 
 /**
@@ -130,7 +130,7 @@ export function routeTo(address: string, netns?: string): Promise<Route | undefi
  * packet that arrives on that interface.
  * @throws HOST_NETLINK_REFUSED
  */
-export async function routeOf(
+export async function lookUpRoute(
   packet: { readonly to: string; readonly from?: string | undefined; readonly inputDevice?: string | undefined },
   netns?: string,
 ): Promise<Route | undefined> {
@@ -138,7 +138,7 @@ export async function routeOf(
   const { family, bytes, length } = encodeIp(packet.to);
   const indexOf = await indexesOf([inputDevice], netns);
   const flags = family === AF_INET ? RTM_F_LOOKUP_TABLE : 0;
-  const question: Request = {
+  const question: RtnetlinkRequest = {
     what: `find the route to ${packet.to}`,
     type: RTM.GETROUTE,
     header: struct(rtmsgBytes, [family, length, from === undefined ? 0 : length], { 8: flags }),
@@ -168,7 +168,7 @@ export async function replaceRoutes(routes: readonly Route[], netns?: string, re
   );
 }
 
-function replacement(route: Route, deviceIndex: number | undefined): Request {
+function replacement(route: Route, deviceIndex: number | undefined): RtnetlinkRequest {
   const { table, destination, type = "unicast", gateway, isOnLink, source, metric, lockedMtu } = route;
   const { family, bytes, length } = encodeIp(destination);
   let scope = RT_SCOPE.UNIVERSE;
@@ -200,7 +200,7 @@ function replacement(route: Route, deviceIndex: number | undefined): Request {
 }
 
 async function routesIn(
-  messages: readonly Message[],
+  messages: readonly NetlinkMessage[],
   netns: string | undefined,
   readLinks?: LinkReader,
 ): Promise<readonly ListedRoute[]> {
@@ -208,7 +208,7 @@ async function routesIn(
   await forEachSlice(messages, (slice) => {
     for (const { index } of slice.flatMap(nextHopsIn)) indexes.add(index);
   });
-  const names = await namesOf([...indexes], netns, readLinks);
+  const names = await interfaceNames([...indexes], netns, readLinks);
   return mapInSlices(messages, (message) => {
     const [family, length, , , shortTable = 0, protocol = 0, , type] = message.body;
     const attributes = attributesOf(message, rtmsgBytes);
@@ -228,7 +228,7 @@ async function routesIn(
       metric: attributes.hostU32(RTA.PRIORITY),
       lockedMtu: attributes.nested(RTA.METRICS)?.hostU32(RTAX.MTU),
       protocol,
-      deletion: deletionOf(message, `the route to ${destination}`),
+      deletion: buildDeletion(message, `the route to ${destination}`),
     };
   });
 }
@@ -238,7 +238,9 @@ function gatewayIn(attributes: ReturnType<typeof attributesOf>): string | undefi
   return decodeIp(attributes.bytes(RTA.GATEWAY) ?? attributes.bytes(RTA.VIA)?.subarray(2));
 }
 
-function nextHopsIn(message: Message): readonly { readonly index: number; readonly gateway: string | undefined }[] {
+function nextHopsIn(
+  message: NetlinkMessage,
+): readonly { readonly index: number; readonly gateway: string | undefined }[] {
   const attributes = attributesOf(message, rtmsgBytes);
   const hops = attributes.bytes(RTA.MULTIPATH);
   if (hops === undefined) return [{ index: attributes.hostU32(RTA.OIF) ?? 0, gateway: gatewayIn(attributes) }];

@@ -6,13 +6,13 @@ import {
   AF_INET,
   AF_INET6,
   attributesOf,
+  buildDeletion,
   decodeIp,
-  deletionOf,
   dump,
   encodeIp,
   type Listed,
   NLM_F_CREATE,
-  type Request,
+  type RtnetlinkRequest,
   send,
   struct,
 } from "./rtnetlink.ts";
@@ -102,14 +102,14 @@ export async function listRoutingRules(netns?: string): Promise<readonly (Routin
       ...(mark !== undefined && mark !== 0 && mark !== mask && { maskedMark: [mark, mask ?? 0] as const }),
       ...((flags & FIB_RULE_INVERT) !== 0 && { isInverted: true }),
       ...(action >= FR_ACT_BLACKHOLE && { discards: true }),
-      deletion: deletionOf(message, `the routing rule ${priority}`),
+      deletion: buildDeletion(message, `the routing rule ${priority}`),
     };
   });
 }
 
 /** Adds routing rules. The kernel adds a duplicate if an equal rule exists already. @throws HOST_NETLINK_REFUSED */
 export function addRoutingRules(rules: readonly RoutingRule[], netns?: string): Promise<void> {
-  const requests = rules.map((rule): Request => {
+  const requests = rules.map((rule): RtnetlinkRequest => {
     const from = rule.from === undefined ? undefined : encodeIp(rule.from);
     const target = rule.to === undefined ? undefined : encodeIp(rule.to);
     const family = rule.family === "IPv6" ? AF_INET6 : AF_INET;

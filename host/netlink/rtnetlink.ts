@@ -5,15 +5,15 @@
 import { WeaveError } from "../../base/error.ts";
 import { familyOf, ipBytes, ipFromBytes, ipOf, lengthOf, parseIpOrPrefix } from "../../base/ip.ts";
 import { hostError } from "../error.ts";
-import { Attributes, type Message, MessageWriter } from "./message.ts";
+import { Attributes, MessageWriter, type NetlinkMessage } from "./message.ts";
 import {
   describeErrno,
   NETLINK_ROUTE,
+  type NetlinkRefusal,
   NetlinkSocket,
   NLM_F_ACK,
   NLM_F_DUMP,
   NLM_F_REQUEST,
-  type Refusal,
 } from "./socket.ts";
 
 export const AF_INET = 2;
@@ -28,7 +28,7 @@ const nlmsgerrBytes = 20;
 /** The most requests to send in one write, so that their acknowledgements fit into the default receive buffer. */
 export const requestsPerWrite = 64;
 
-export interface Request {
+export interface RtnetlinkRequest {
   /** Describes the request for an error message, which begins with "cannot ". Example: "list routes". */
   readonly what: string;
   /** The message type, an RTM_* constant. */
@@ -41,7 +41,7 @@ export interface Request {
   /** The names of the errnos that do not count as a failure, such as "ENOENT". */
   readonly tolerated?: readonly string[];
   /** Selects the messages of a dump by what the kernel cannot filter. The others are not kept in memory. */
-  readonly isWanted?: (message: Message) => boolean;
+  readonly isWanted?: (message: NetlinkMessage) => boolean;
 }
 
 /** Changes and dumps use separate sockets, so that a long dump cannot delay a change. */
@@ -52,12 +52,13 @@ const questions = new NetlinkSocket(NETLINK_ROUTE);
  * Sends the requests in order. A request that fails does not stop the later requests.
  * @throws HOST_NETLINK_REFUSED for the first request that failed
  */
-export async function send(requests: readonly Request[], netns?: string): Promise<void> {
+export async function send(requests: readonly RtnetlinkRequest[], netns?: string): Promise<void> {
   let failure: Error | undefined;
   for (let at = 0; at < requests.length; at += requestsPerWrite) {
     const some = requests.slice(at, at + requestsPerWrite);
     const { refusals } = await changes.exchange(encode(some, NLM_F_ACK), netns);
-    for (const refusal of refusals) failure ??= errorOf(some[Math.max(0, refusal.sequence - 1)] as Request, refusal);
+    for (const refusal of refusals)
+      failure ??= errorOf(some[Math.max(0, refusal.sequence - 1)] as RtnetlinkRequest, refusal);
   }
   if (failure !== undefined) throw failure;
 }
@@ -66,23 +67,27 @@ export async function send(requests: readonly Request[], netns?: string): Promis
  * Lists all objects that the request selects. Empty if it fails with a tolerated errno.
  * @throws HOST_NETLINK_REFUSED
  */
-export function dump(question: Request, netns?: string): Promise<readonly Message[]> {
+export function dump(question: RtnetlinkRequest, netns?: string): Promise<readonly NetlinkMessage[]> {
   return ask(question, NLM_F_DUMP, netns);
 }
 
 /** Reads a single object. Undefined if the request fails with a tolerated errno. @throws HOST_NETLINK_REFUSED */
-export async function get(question: Request, netns?: string): Promise<Message | undefined> {
+export async function get(question: RtnetlinkRequest, netns?: string): Promise<NetlinkMessage | undefined> {
   return (await ask(question, NLM_F_ACK, netns))[0];
 }
 
-async function ask(question: Request, flags: number, netns: string | undefined): Promise<readonly Message[]> {
+async function ask(
+  question: RtnetlinkRequest,
+  flags: number,
+  netns: string | undefined,
+): Promise<readonly NetlinkMessage[]> {
   const { messages, refusals } = await questions.list(encode([question], flags), netns, question.isWanted);
   const error = refusals[0] && errorOf(question, refusals[0]);
   if (error !== undefined) throw error;
   return messages;
 }
 
-function encode(requests: readonly Request[], commonFlags: number): Buffer {
+function encode(requests: readonly RtnetlinkRequest[], commonFlags: number): Buffer {
   const to = new MessageWriter();
   for (const { type, flags = 0, header, attributes } of requests) {
     to.beginWith(type, NLM_F_REQUEST | commonFlags | flags, header);
@@ -91,7 +96,7 @@ function encode(requests: readonly Request[], commonFlags: number): Buffer {
   return to.end();
 }
 
-function errorOf({ what, tolerated = [] }: Request, { errno, message }: Refusal): Error | undefined {
+function errorOf({ what, tolerated = [] }: RtnetlinkRequest, { errno, message }: NetlinkRefusal): Error | undefined {
   const { name, text } = describeErrno(errno);
   if (tolerated.includes(name)) return undefined;
   const detail = message && attributesOf(message, nlmsgerrBytes).text(NLMSGERR_ATTR_MSG);
@@ -108,7 +113,7 @@ export function errnoOf(error: unknown): string | undefined {
 /** An object as the kernel listed it. */
 export interface Listed {
   /** The request that deletes exactly this object, whatever its attributes. It succeeds if the object is gone. */
-  readonly deletion: Request;
+  readonly deletion: RtnetlinkRequest;
 }
 
 /** @throws HOST_NETLINK_REFUSED */
@@ -120,7 +125,7 @@ export function deleteListed(objects: readonly Listed[], netns?: string): Promis
 }
 
 /** Builds the request that deletes a listed object: the object's own message, with type RTM_DEL* (RTM_NEW* + 1). */
-export function deletionOf({ type, body }: Message, what: string): Request {
+export function buildDeletion({ type, body }: NetlinkMessage, what: string): RtnetlinkRequest {
   return {
     what: `delete ${what}`,
     type: type + 1,
@@ -129,7 +134,7 @@ export function deletionOf({ type, body }: Message, what: string): Request {
   };
 }
 
-export function attributesOf({ body }: Message, headerBytes: number): Attributes {
+export function attributesOf({ body }: NetlinkMessage, headerBytes: number): Attributes {
   return new Attributes(body, headerBytes, body.length);
 }
 

@@ -11,7 +11,7 @@ import { loadAddon } from "../addon.ts";
 import { netnsIdentity } from "../netns.ts";
 import { oneAtATime } from "../serialize.ts";
 import { forEachSlice } from "../slices.ts";
-import { type Message, messagesIn } from "./message.ts";
+import { messagesIn, type NetlinkMessage } from "./message.ts";
 
 export const NETLINK_ROUTE = 0;
 export const NETLINK_NETFILTER = 12;
@@ -31,17 +31,17 @@ const triesMax = 20;
  */
 const partBytes = { scan: 16 << 10, list: 4 << 20 };
 
-export interface Refusal {
+export interface NetlinkRefusal {
   readonly errno: number;
   /** The sequence number of the refused message, or 0 if the socket itself failed. */
   readonly sequence: number;
-  readonly message?: Message;
+  readonly message?: NetlinkMessage;
 }
 
-export interface Answer {
+export interface NetlinkReply {
   /** The reply's messages, without acknowledgements and errors. */
-  readonly messages: readonly Message[];
-  readonly refusals: readonly Refusal[];
+  readonly messages: readonly NetlinkMessage[];
+  readonly refusals: readonly NetlinkRefusal[];
 }
 
 /** Receives a slice of a dump. The next slice follows when its result has resolved. */
@@ -71,7 +71,7 @@ export class NetlinkSocket {
    * @param netns the path of a network namespace; by default the process's own
    * @throws HOST_NAMESPACE_INVALID
    */
-  exchange(messages: Buffer, netns = ""): Promise<Answer> {
+  exchange(messages: Buffer, netns = ""): Promise<NetlinkReply> {
     return this.#use(netns, async (descriptor) =>
       answerOf(descriptor < 0 ? -descriptor : await loadAddon().askNetlink(descriptor, messages, netns !== "")),
     );
@@ -82,7 +82,7 @@ export class NetlinkSocket {
    * an entry may be visited twice. In the process's own namespace, `visit` must not wait for this socket.
    * @throws HOST_NAMESPACE_INVALID, and what `visit` throws
    */
-  async scan(question: Buffer, visit: Visitor<Message>, scope: Scope = {}): Promise<readonly Refusal[]> {
+  async scan(question: Buffer, visit: Visitor<NetlinkMessage>, scope: Scope = {}): Promise<readonly NetlinkRefusal[]> {
     return (await this.#dump(question, visit, scope, partBytes.scan)).refusals;
   }
 
@@ -91,10 +91,14 @@ export class NetlinkSocket {
    * @param isWanted selects the messages to keep, where the kernel has no filter
    * @throws HOST_NAMESPACE_INVALID
    */
-  async list(question: Buffer, netns?: string, isWanted: (message: Message) => boolean = () => true): Promise<Answer> {
+  async list(
+    question: Buffer,
+    netns?: string,
+    isWanted: (message: NetlinkMessage) => boolean = () => true,
+  ): Promise<NetlinkReply> {
     for (let tries = 0; tries < triesMax; tries++) {
-      const messages: Message[] = [];
-      const keep: Visitor<Message> = (slice) => pushAll(messages, slice.filter(isWanted));
+      const messages: NetlinkMessage[] = [];
+      const keep: Visitor<NetlinkMessage> = (slice) => pushAll(messages, slice.filter(isWanted));
       const { refusals, isInterrupted } = await this.#dump(question, keep, { netns }, partBytes.list);
       if (!isInterrupted) return { messages, refusals };
     }
@@ -102,13 +106,13 @@ export class NetlinkSocket {
   }
 
   /** In the result, `isInterrupted` says that the objects changed during the dump (NLM_F_DUMP_INTR). */
-  #dump(question: Buffer, visit: Visitor<Message>, { netns = "", wanted }: Scope, enoughBytes: number) {
+  #dump(question: Buffer, visit: Visitor<NetlinkMessage>, { netns = "", wanted }: Scope, enoughBytes: number) {
     return this.#use(netns, async (descriptor) => {
       if (descriptor < 0) return { refusals: answerOf(-descriptor).refusals, isInterrupted: false };
-      const refusals: Refusal[] = [];
+      const refusals: NetlinkRefusal[] = [];
       let isInterrupted = false;
       let hasEnded = false;
-      const take: Visitor<Message> = (slice) => {
+      const take: Visitor<NetlinkMessage> = (slice) => {
         hasEnded ||= slice.some(isEnd);
         isInterrupted ||= slice.some(({ flags }) => (flags & NLM_F_DUMP_INTR) !== 0);
         pushAll(refusals, refusalsIn(slice));
@@ -143,16 +147,16 @@ export class NetlinkSocket {
   }
 }
 
-export function answerOf(bytes: Buffer | number): Answer {
+export function answerOf(bytes: Buffer | number): NetlinkReply {
   if (typeof bytes === "number") return { messages: [], refusals: [{ errno: bytes, sequence: 0 }] };
   const all = [...messagesIn(bytes)];
   return { messages: all.filter(isData), refusals: refusalsIn(all) };
 }
 
-const isData = ({ type }: Message) => type >= NLMSG_MIN_TYPE;
-const isEnd = ({ type }: Message) => type === NLMSG_ERROR || type === NLMSG_DONE;
+const isData = ({ type }: NetlinkMessage) => type >= NLMSG_MIN_TYPE;
+const isEnd = ({ type }: NetlinkMessage) => type === NLMSG_ERROR || type === NLMSG_DONE;
 
-function refusalsIn(messages: readonly Message[]): readonly Refusal[] {
+function refusalsIn(messages: readonly NetlinkMessage[]): readonly NetlinkRefusal[] {
   return messages
     .filter((message) => isEnd(message) && message.body.readInt32LE(0) !== 0)
     .map((message) => ({ errno: -message.body.readInt32LE(0), sequence: message.sequence, message }));

@@ -7,14 +7,22 @@ import type { Data, Expression } from "./expressions.ts";
 import { verdicts } from "./expressions.ts";
 import type { Element, Operand, Operator, Rule, Selection, SetReference, Source, Statement, Value } from "./rules.ts";
 import { dropCounter, labelBits } from "./rules.ts";
-import { type Header, headers, metaKeys, type Selected, type Selector, selectors, trackedKeys } from "./selectors.ts";
-import { addressType, bytesOf, paddedBytes, type Scalar, type TypeName, types } from "./types.ts";
+import {
+  type Header,
+  headers,
+  metaKeys,
+  type PacketSelector,
+  type Selected,
+  selectors,
+  trackedKeys,
+} from "./selectors.ts";
+import { addressType, encodeRegisterValue, paddedBytes, type Scalar, type TypeName, types } from "./types.ts";
 import { boundsOf } from "./values.ts";
 
-export type Family = "inet" | "ip" | "ip6" | "arp" | "bridge" | "netdev";
+export type TableFamily = "inet" | "ip" | "ip6" | "arp" | "bridge" | "netdev";
 
 export interface RuleContext {
-  readonly family: Family;
+  readonly family: TableFamily;
   /** Creates an anonymous set or map, which belongs to this rule alone. */
   readonly anonymous: (
     key: TypeName,
@@ -68,7 +76,7 @@ export function compile(rule: Rule, context: RuleContext): readonly Expression[]
   return compiler.expressions;
 }
 
-export function verdictOf(
+export function compileVerdict(
   { verdict, chain }: { readonly verdict: keyof typeof verdicts; readonly chain?: string },
   fullName: (name: string) => string,
 ): Data {
@@ -81,7 +89,7 @@ class RuleCompiler {
   /** The header types that the rule has already checked for. */
   readonly #known = new Set<string>();
   /** The selector (`iifname` or `oifname`) whose value is still in the first register, if any. */
-  #loadedName: Selector | undefined;
+  #loadedName: PacketSelector | undefined;
 
   constructor(context: RuleContext) {
     this.#context = context;
@@ -93,7 +101,7 @@ class RuleCompiler {
   add(statement: Statement): void {
     const { fullName } = this.#context;
     if ("verdict" in statement)
-      this.#put({ name: "immediate", dreg: verdictRegister, data: verdictOf(statement, fullName) });
+      this.#put({ name: "immediate", dreg: verdictRegister, data: compileVerdict(statement, fullName) });
     else if ("match" in statement) this.#match(statement.match, statement.operator, statement.operand);
     else if ("transportAt" in statement) this.#matchBytes(headers.transport, statement.transportAt, statement.bytes);
     else if ("networkAt" in statement) this.#matchBytes(headers.network, statement.networkAt, statement.bytes);
@@ -109,13 +117,13 @@ class RuleCompiler {
       this.#load(type, statement.source);
       this.#put(store);
     } else if ("addToMark" in statement) {
-      const xor = bytesOf("mark", statement.addToMark);
+      const xor = encodeRegisterValue("mark", statement.addToMark);
       this.#select("meta mark");
       this.#put({ name: "bitwise", sreg: first, dreg: first, len: xor.length, mask: xor.map((byte) => ~byte), xor });
       this.#put(assignments["meta mark"].store);
     } else if ("removeFromMark" in statement) {
       this.#select("meta mark");
-      this.#mask(bytesOf("mark", statement.removeFromMark).map((byte) => ~byte));
+      this.#mask(encodeRegisterValue("mark", statement.removeFromMark).map((byte) => ~byte));
       this.#put(assignments["meta mark"].store);
     } else if ("labelConnection" in statement) {
       this.#put({ name: "immediate", dreg: first, data: labelBits([statement.labelConnection]) });
@@ -138,7 +146,7 @@ class RuleCompiler {
         op: changes[statement.change],
         sregKey: first,
         ...(data === undefined ? {} : { sregData: registerAt(dataAt) }),
-        ...(perElement === undefined ? {} : { expression: plain(perElement, fullName) }),
+        ...(perElement === undefined ? {} : { expression: compileWithoutRegister(perElement, fullName) }),
       });
     } else if ("masquerade" in statement) {
       const { isRandom = false, port } = statement.masquerade;
@@ -153,7 +161,8 @@ class RuleCompiler {
       const type = addressType[familyOf(statement.translateTo)];
       this.#load(type, statement.translateTo);
       const { port } = statement;
-      if (port !== undefined) this.#put({ name: "immediate", dreg: first + 1, data: bytesOf("inet_service", port) });
+      if (port !== undefined)
+        this.#put({ name: "immediate", dreg: first + 1, data: encodeRegisterValue("inet_service", port) });
       const ports = port === undefined ? {} : { protoMin: first + 1 };
       this.#put({ name: "nat", type: destinationNat, family: natFamilyOf(type), addrMin: first, ...ports });
     } else if ("translateInTurn" in statement) {
@@ -172,7 +181,7 @@ class RuleCompiler {
       this.#put({ name: "fwd", sregDev: first });
     } else if ("refuse" in statement) {
       if (statement.reason !== undefined)
-        this.#put(plain({ counter: dropCounter(statement.reason) }, this.#context.dropCounterName));
+        this.#put(compileWithoutRegister({ counter: dropCounter(statement.reason) }, this.#context.dropCounterName));
       if (statement.refuse === "drop")
         this.#put({ name: "immediate", dreg: verdictRegister, data: { code: verdicts.drop } });
       // The family `ip` names the ICMP code itself (NFT_REJECT_ICMP_UNREACH, ICMP_PORT_UNREACH).
@@ -182,7 +191,7 @@ class RuleCompiler {
       else if (statement.refuse === "port unreachable") this.#put({ name: "reject", type: 2, code: 1 });
       // Reject with a TCP reset (NFT_REJECT_TCP_RST).
       else this.#put({ name: "reject", type: 1, code: 0 });
-    } else this.#put(plain(statement, fullName));
+    } else this.#put(compileWithoutRegister(statement, fullName));
   }
 
   #put(expression: Expression): void {
@@ -207,7 +216,7 @@ class RuleCompiler {
     if (types[type].isMask) {
       const bits = [operand].flat() as readonly Scalar[];
       const mask = bits
-        .map((bit) => bytesOf(type, bit))
+        .map((bit) => encodeRegisterValue(type, bit))
         .reduce((all, bitBytes) => all.map((byte, at) => byte | (bitBytes[at] ?? 0)));
       this.#mask(mask);
       compare(operator === "==" ? "!=" : "==", new Uint8Array(mask.length));
@@ -247,7 +256,7 @@ class RuleCompiler {
 
   /** Records the header that an equality match guarantees, so that later matches need no implicit check for it. */
   #learn(selection: Selection, value: Uint8Array): void {
-    const isOneOf = (type: TypeName, name: string) => Buffer.compare(bytesOf(type, name), value) === 0;
+    const isOneOf = (type: TypeName, name: string) => Buffer.compare(encodeRegisterValue(type, name), value) === 0;
     if (selection === "meta l4proto")
       for (const transport of Object.keys(transports)) if (isOneOf("inet_proto", transport)) this.#known.add(transport);
     for (const network of ["ip", "ip6", "arp"] as const) {
@@ -295,7 +304,7 @@ class RuleCompiler {
     let at = start;
     for (const { load, type, mask } of parts) {
       this.#put({ ...load, dreg: registerAt(at) } as Expression);
-      if (mask !== undefined) this.#mask(bytesOf(type, mask), registerAt(at));
+      if (mask !== undefined) this.#mask(encodeRegisterValue(type, mask), registerAt(at));
       at += paddedBytes(type);
     }
     return (parts[0] as Selected).type;
@@ -304,7 +313,7 @@ class RuleCompiler {
   /** Loads a constant, a packet field, or the result of a map lookup into the first register. */
   #load(type: TypeName, source: Source): void {
     if (typeof source !== "object") {
-      this.#put({ name: "immediate", dreg: first, data: bytesOf(type, source) });
+      this.#put({ name: "immediate", dreg: first, data: encodeRegisterValue(type, source) });
       return;
     }
     const key = this.#select(source.select);
@@ -323,7 +332,7 @@ class RuleCompiler {
 }
 
 /** Compiles a statement that needs no register: a counter, a limit, `notrack`, or an iptables match. */
-export function plain(statement: Statement, fullName: (name: string) => string): Expression {
+export function compileWithoutRegister(statement: Statement, fullName: (name: string) => string): Expression {
   if ("counter" in statement)
     return statement.counter === ""
       ? { name: "counter", bytes: 0, packets: 0 }
@@ -340,7 +349,7 @@ export function plain(statement: Statement, fullName: (name: string) => string):
 /** Returns the packet fields of a selection. Empty for `sequence`, which reads nothing from the packet. */
 function partsOf(selection: Selection): readonly Selected[] {
   if (typeof selection === "object" && "sequence" in selection) return [];
-  return ([selection].flat() as readonly Selector[]).map((name) => selectors[name]);
+  return ([selection].flat() as readonly PacketSelector[]).map((name) => selectors[name]);
 }
 
 /** Returns the number of register bytes that a selection occupies, including padding. */

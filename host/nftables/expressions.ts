@@ -6,7 +6,7 @@
 import type { Attributes, MessageWriter } from "../netlink/message.ts";
 import { nfta } from "./attributes.ts";
 
-export interface Verdict {
+export interface RuleVerdict {
   /** The verdict's number (NF_* or NFT_*), one of the values in `verdicts`. */
   readonly code: number;
   /** The target chain of `jump` and `goto`. */
@@ -25,7 +25,7 @@ export const verdicts = {
 } as const;
 
 /** The operand of `immediate` and `cmp`: raw register bytes, or a verdict. */
-export type Data = Uint8Array | Verdict;
+export type Data = Uint8Array | RuleVerdict;
 
 interface Kinds {
   readonly u8: number;

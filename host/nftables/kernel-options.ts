@@ -3,14 +3,14 @@
  * ENOENT or EOPNOTSUPP, which does not help a user.
  */
 import { kernelOptions, type OptionId } from "../kernel/options.ts";
-import type { Family } from "./compile.ts";
+import type { TableFamily } from "./compile.ts";
 import type { Expression } from "./expressions.ts";
 
 /** NFT_FIB_RESULT_OIF: the `fib` expression returns the route's output interface, as a reverse path check needs. */
 const fibResultOif = 1;
 
 /** Returns the kernel options that a table of this family needs. */
-export function optionsOfTable(family: Family): readonly OptionId[] {
+export function optionsOfTable(family: TableFamily): readonly OptionId[] {
   return [`${family}Tables`].filter(isOption);
 }
 

@@ -3,12 +3,12 @@ import { close } from "node:fs";
 import { loadAddon } from "../addon.ts";
 import { hostError } from "../error.ts";
 import { kernelOptions, optionText } from "../kernel/options.ts";
-import { headerBytes, type Message, MessageWriter } from "../netlink/message.ts";
+import { headerBytes, MessageWriter, type NetlinkMessage } from "../netlink/message.ts";
 import {
-  type Answer,
   answerOf,
   describeErrno,
   NETLINK_NETFILTER,
+  type NetlinkReply,
   NetlinkSocket,
   NLM_F_ACK,
   NLM_F_DUMP,
@@ -78,7 +78,7 @@ export async function check(transaction: Transaction, netns?: string): Promise<v
   assertAccepted(transaction, await changes.exchange(transaction.end().subarray(0, -headerBytes), netns));
 }
 
-function assertAccepted(transaction: Transaction, { refusals: [first] }: Answer): void {
+function assertAccepted(transaction: Transaction, { refusals: [first] }: NetlinkReply): void {
   if (first === undefined) return;
   const { errno, sequence } = first;
   const ofMessage = unsupported.includes(errno) ? transaction.optionsOf(sequence) : [];
@@ -101,7 +101,7 @@ function assertAccepted(transaction: Transaction, { refusals: [first] }: Answer)
 }
 
 /** A request for a listing. `attributes` selects the table, chain or set. */
-export interface Question {
+export interface ListingQuery {
   /** The message type, an NFT_MSG_GET* constant. */
   readonly type: number;
   /** The table family as an NFPROTO_* number, or 0 for all families. */
@@ -116,7 +116,10 @@ export interface Question {
  * kernel does not support the family.
  * @throws HOST_NFTABLES_REFUSED
  */
-export async function listed(question: Question, netns?: string): Promise<readonly Message[] | undefined> {
+export async function queryListing(
+  question: ListingQuery,
+  netns?: string,
+): Promise<readonly NetlinkMessage[] | undefined> {
   const { type, family, attributes, isOne = false } = question;
   const writer = new MessageWriter();
   writer.begin((subsystem << 8) | type, NLM_F_REQUEST | (isOne ? NLM_F_ACK : NLM_F_DUMP), family);
@@ -134,7 +137,7 @@ export async function listed(question: Question, netns?: string): Promise<readon
 export async function generation(): Promise<number | undefined> {
   const getGeneration = 16; // NFT_MSG_GETGEN
   const id = 1; // NFTA_GEN_ID
-  return (await listed({ type: getGeneration, family: 0, isOne: true }))?.[0]?.attributes.number(id);
+  return (await queryListing({ type: getGeneration, family: 0, isOne: true }))?.[0]?.attributes.number(id);
 }
 
 function refusal(errno: number, what: string, remedy = ""): Error {

@@ -3,20 +3,30 @@
  * decode are skipped. All functions throw HOST_NFTABLES_REFUSED if the kernel does not answer.
  */
 
-import type { Attributes, Message } from "../netlink/message.ts";
+import type { Attributes, NetlinkMessage } from "../netlink/message.ts";
 import { mapInSlices } from "../slices.ts";
 import { counterObject, endOfInterval, nfta, tableAttribute } from "./attributes.ts";
-import type { Family } from "./compile.ts";
+import type { TableFamily } from "./compile.ts";
 import { type Data, type Expression, readData, readExpression, verdicts } from "./expressions.ts";
-import { listed, type Question } from "./kernel.ts";
+import { type ListingQuery, queryListing } from "./kernel.ts";
 import type { Interval, NamedSet } from "./rules.ts";
-import { bitsOfType, families, fullNameIn, setFlags, splitFullName, type Table, verdictType } from "./transaction.ts";
+import {
+  bitsOfType,
+  familyNumbers,
+  fullNameIn,
+  setFlags,
+  splitFullName,
+  type Table,
+  verdictType,
+} from "./transaction.ts";
 import { type Scalar, scalarOf, scalarsOf, type TypeName, types } from "./types.ts";
 import { neighbourOf } from "./values.ts";
 
 /** The message types of the queries (NFT_MSG_GET*). */
 const get = { table: 1, chain: 4, rule: 7, set: 10, element: 13, object: 19 } as const;
-const familyNames = new Map<number, Family>(Object.entries(families).map(([name, number]) => [number, name as Family]));
+const familyNames = new Map<number, TableFamily>(
+  Object.entries(familyNumbers).map(([name, number]) => [number, name as TableFamily]),
+);
 
 /** Maps nft's type numbers to type names. If several types share a number, the first in `types` is used. */
 const namesByNumber = new Map(
@@ -76,21 +86,23 @@ export interface ListedElement {
 
 /** Whether a table exists. It ignores `table.section`; to test for a section, use `hasChain` with one of its chains. */
 export async function hasTable(table: Table, netns?: string): Promise<boolean> {
-  const question = { type: get.table, family: families[table.family], isOne: true };
-  return (await listed({ ...question, attributes: (to) => to.text(tableAttribute, table.name) }, netns)) !== undefined;
+  const question = { type: get.table, family: familyNumbers[table.family], isOne: true };
+  return (
+    (await queryListing({ ...question, attributes: (to) => to.text(tableAttribute, table.name) }, netns)) !== undefined
+  );
 }
 
 export async function hasChain(table: Table, name: string, netns?: string): Promise<boolean> {
   const question = inTable(get.chain, table, (to) => to.text(nfta.chain.name, fullNameIn(table, name)));
-  return (await listed({ ...question, isOne: true }, netns)) !== undefined;
+  return (await queryListing({ ...question, isOne: true }, netns)) !== undefined;
 }
 
 export async function listTables(netns?: string): Promise<readonly Table[]> {
-  return ((await listed({ type: get.table, family: 0 }, netns)) ?? []).map(tableOf);
+  return ((await queryListing({ type: get.table, family: 0 }, netns)) ?? []).map(listedTable);
 }
 
 export async function listChains(netns?: string): Promise<readonly ListedChain[]> {
-  const all = await listed({ type: get.chain, family: 0 }, netns);
+  const all = await queryListing({ type: get.chain, family: 0 }, netns);
   return mapInSlices(all ?? [], (message) => {
     const { attributes } = message;
     const hook = attributes.nested(nfta.chain.hook);
@@ -101,7 +113,7 @@ export async function listChains(netns?: string): Promise<readonly ListedChain[]
       drops: attributes.number(nfta.chain.policy) === verdicts.drop,
     };
     return {
-      table: tableOf(message),
+      table: listedTable(message),
       name: attributes.text(nfta.chain.name) ?? "",
       ...(hook === undefined ? {} : { base }),
     };
@@ -114,12 +126,12 @@ export async function listRules(
   netns?: string,
 ): Promise<readonly ListedRule[]> {
   const chain = where?.chain;
-  const all = await listed(
+  const all = await queryListing(
     inTable(get.rule, where, (to) => (chain === undefined ? {} : to.text(nfta.rule.chain, chain))),
     netns,
   );
   return mapInSlices(all ?? [], (message) => ({
-    table: tableOf(message),
+    table: listedTable(message),
     chain: message.attributes.text(nfta.rule.chain) ?? "",
     handle: message.attributes.number(nfta.rule.handle) ?? 0,
     expressions: [...(message.attributes.nested(nfta.rule.expressions)?.items() ?? [])].map(readExpression),
@@ -128,7 +140,7 @@ export async function listRules(
 
 /** Lists sets without their elements. `key` is empty for a type that this module does not know. */
 export async function listSets(table: Table, netns?: string): Promise<readonly ListedSet[]> {
-  const all = await listed(inTable(get.set, table), netns);
+  const all = await queryListing(inTable(get.set, table), netns);
   return mapInSlices(all ?? [], ({ attributes }) => {
     const has = (flag: keyof typeof setFlags) => ((attributes.number(nfta.set.flags) ?? 0) & setFlags[flag]) !== 0;
     return {
@@ -145,10 +157,10 @@ export async function listAllCounters(
   where?: Table,
   netns?: string,
 ): Promise<readonly (Counts & { readonly table: Table; readonly name: string })[]> {
-  const all = await listed(inTable(get.object, where), netns);
+  const all = await queryListing(inTable(get.object, where), netns);
   const counters = (all ?? []).filter(({ attributes }) => attributes.number(nfta.obj.type) === counterObject);
   return mapInSlices(counters, (message) => ({
-    table: tableOf(message),
+    table: listedTable(message),
     name: message.attributes.text(nfta.obj.name) ?? "",
     ...countsIn(message.attributes.nested(nfta.obj.data)),
   }));
@@ -176,7 +188,7 @@ export async function readCounter(table: Table, name: string, netns?: string): P
     to.text(nfta.obj.name, fullNameIn(table, name));
     to.u32(nfta.obj.type, counterObject);
   });
-  const [message] = (await listed({ ...question, isOne: true }, netns)) ?? [];
+  const [message] = (await queryListing({ ...question, isOne: true }, netns)) ?? [];
   return message && countsIn(message.attributes.nested(nfta.obj.data));
 }
 
@@ -187,14 +199,14 @@ export async function listElements(
   netns?: string,
 ): Promise<readonly ListedElement[] | undefined> {
   const keys = [key].flat() as readonly TypeName[];
-  const all = await listed(
+  const all = await queryListing(
     inTable(get.element, table, (to) => to.text(nfta.setElemList.set, fullNameIn(table, name))),
     netns,
   );
   return all && mapInSlices(elementsIn(all), (element) => elementIn(element, keys, data));
 }
 
-function* elementsIn(messages: readonly Message[]): Generator<Attributes> {
+function* elementsIn(messages: readonly NetlinkMessage[]): Generator<Attributes> {
   for (const { attributes } of messages) yield* attributes.nested(nfta.setElemList.elements)?.items() ?? [];
 }
 
@@ -253,7 +265,7 @@ function dataIn(element: Attributes, type: NamedSet["data"]): ListedElement["dat
   return typeof type === "string" ? scalarOf(type, held) : scalarsOf(type, held);
 }
 
-export function tableOf({ family, attributes }: Message): Table {
+export function listedTable({ family, attributes }: NetlinkMessage): Table {
   return { family: familyNames.get(family) ?? "inet", name: attributes.text(tableAttribute) ?? "" };
 }
 
@@ -261,11 +273,11 @@ function countsIn(counter: Attributes | undefined): Counts {
   return { bytes: counter?.number(nfta.counter.bytes) ?? 0, packets: counter?.number(nfta.counter.packets) ?? 0 };
 }
 
-function inTable(type: number, table: Table | undefined, more?: Question["attributes"]): Question {
+function inTable(type: number, table: Table | undefined, more?: ListingQuery["attributes"]): ListingQuery {
   if (table === undefined) return { type, family: 0 };
   return {
     type,
-    family: families[table.family],
+    family: familyNumbers[table.family],
     attributes(to) {
       to.text(tableAttribute, table.name);
       more?.(to);

@@ -16,7 +16,6 @@ import {
   assign,
   counter,
   counterNamed,
-  decide,
   discard,
   type Element,
   forwardTo,
@@ -35,6 +34,7 @@ import {
   translateSource,
   translateTo,
   update,
+  verdictMap,
 } from "./rules.ts";
 import { type Hook, Transaction } from "./transaction.ts";
 
@@ -154,12 +154,12 @@ const inet: TableCase = {
       "ct original ip6 saddr @blocks6 goto aside",
       [match("ct original ip6 saddr", "==", set("blocks6")), goto("aside")],
     ],
-    ["ct original ip saddr vmap @classes", [decide("ct original ip saddr", set("classes"))]],
+    ["ct original ip saddr vmap @classes", [verdictMap("ct original ip saddr", set("classes"))]],
     [
       "meta l4proto tcp ct reply proto-src vmap { 80 : accept, 443 : goto aside }",
       [
         match("meta l4proto", "==", "tcp"),
-        decide("ct reply proto-src", [
+        verdictMap("ct reply proto-src", [
           { key: 80, data: accept },
           { key: 443, data: goto("aside") },
         ]),
@@ -169,7 +169,7 @@ const inet: TableCase = {
       "meta l4proto udp ct reply proto-src vmap { 80 : accept, 100-200 : goto aside, 65000-65535 : accept }",
       [
         match("meta l4proto", "==", "udp"),
-        decide("ct reply proto-src", [
+        verdictMap("ct reply proto-src", [
           { key: 80, data: accept },
           { key: { from: 100, to: 200 }, data: goto("aside") },
           { key: { from: 65_000, to: 65_535 }, data: accept },

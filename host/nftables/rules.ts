@@ -6,7 +6,7 @@
 import type { DropReason } from "../../base/drop-reasons.ts";
 import type { IpFamily } from "../../base/ip.ts";
 import type { verdicts } from "./expressions.ts";
-import type { Selector } from "./selectors.ts";
+import type { PacketSelector } from "./selectors.ts";
 import type { Scalar, TypeName } from "./types.ts";
 
 export type Rule = readonly Statement[];
@@ -15,7 +15,7 @@ export type Rule = readonly Statement[];
  * What a statement reads: one packet field, or a concatenation of fields. `{ sequence: n }` instead numbers the packets
  * from 0, modulo n (`numgen inc`).
  */
-export type Selection = Selector | readonly Selector[] | { readonly sequence: number };
+export type Selection = PacketSelector | readonly PacketSelector[] | { readonly sequence: number };
 
 /** A range of values that includes both `from` and `to`. */
 export interface Interval {
@@ -163,7 +163,7 @@ export const match = (selection: Selection, operator: Operator, operand: Operand
 });
 
 /** Matches the loopback interface by its index, which is 1 in every namespace and cheaper to compare than a name. */
-export const isLoopback = (field: "meta iif" | "meta oif"): Match => match(field, "==", 1);
+export const isLoopbackInterface = (field: "meta iif" | "meta oif"): Match => match(field, "==", 1);
 
 /** Matches if the packet has `bytes` at `offset` bytes from the start of its transport header (`@th`). */
 export const transportHas = (offset: number, bytes: readonly number[]): Statement => ({ transportAt: offset, bytes });
@@ -177,7 +177,7 @@ export const networkHas = (offset: number, bytes: readonly number[]): Statement 
 export const fromCgroup = (id: number, level: number): Statement => ({ cgroup: id, level });
 
 /** Looks up the selection in a verdict map (`vmap`). Without a match the next rule follows. */
-export const decide = (selection: Selection, map: SetReference | readonly Element[]): Statement => ({
+export const verdictMap = (selection: Selection, map: SetReference | readonly Element[]): Statement => ({
   decide: selection,
   map,
 });

@@ -180,5 +180,5 @@ const table = {
   "fib saddr . iif oif": { type: "ifindex", load: { name: "fib", result: 1, flags: 1 | 8 | 32 } },
 } as const satisfies Record<string, Selected>;
 
-export type Selector = keyof typeof table;
-export const selectors: Readonly<Record<Selector, Selected>> = table;
+export type PacketSelector = keyof typeof table;
+export const selectors: Readonly<Record<PacketSelector, Selected>> = table;

@@ -3,15 +3,15 @@
 import type { OptionId } from "../kernel/options.ts";
 import { MessageWriter } from "../netlink/message.ts";
 import { counterObject, endOfInterval, nfta, tableAttribute } from "./attributes.ts";
-import { compile, type Family, plain, type RuleContext, verdictOf } from "./compile.ts";
+import { compile, compileVerdict, compileWithoutRegister, type RuleContext, type TableFamily } from "./compile.ts";
 import { type Data, verdicts, writeData, writeExpression } from "./expressions.ts";
 import { optionsOfHook, optionsOfRule, optionsOfTable } from "./kernel-options.ts";
 import { counter, dropCounter, type Element, type NamedSet, type Rule, type Value } from "./rules.ts";
-import { bytesOf, paddedBytes, type Scalar, type TypeName, types } from "./types.ts";
+import { encodeRegisterValue, paddedBytes, type Scalar, type TypeName, types } from "./types.ts";
 import { type Bounds, boundsOf, neighbourOf } from "./values.ts";
 
 export interface Table {
-  readonly family: Family;
+  readonly family: TableFamily;
   readonly name: string;
   /** Selects one owner's part of a shared table. Its chains, sets and counters have the name prefix `SECTION.`. */
   readonly section?: string | undefined;
@@ -40,7 +40,7 @@ export interface Hook {
 }
 
 /** The kernel's numbers for table families (NFPROTO_*). */
-export const families = { inet: 1, ip: 2, arp: 3, netdev: 5, bridge: 7, ip6: 10 } as const;
+export const familyNumbers = { inet: 1, ip: 2, arp: 3, netdev: 5, bridge: 7, ip6: 10 } as const;
 /** The kernel's numbers for hooks (NF_INET_*, NF_BR_* and NF_NETDEV_*). */
 export const hooks = { prerouting: 0, input: 1, forward: 2, output: 3, postrouting: 4, ingress: 0, egress: 1 } as const;
 
@@ -301,7 +301,11 @@ export class Transaction {
     if (what === "rule") subject = "rules of chain";
     else if (what === "element") subject = "elements of set";
     this.#changes.push(`${how} ${subject} ${name}`);
-    this.#to.begin((subsystem << 8) | messages[what][how], request | (how === "add" ? create : 0), families[family]);
+    this.#to.begin(
+      (subsystem << 8) | messages[what][how],
+      request | (how === "add" ? create : 0),
+      familyNumbers[family],
+    );
     this.#to.text(tableAttribute, table);
     if (what !== "table") this.#to.text(messages[what].name, name);
   }
@@ -352,7 +356,8 @@ export class Transaction {
     to.u32(nfta.set.id, id);
     if (timeoutMs !== undefined) to.u64(nfta.set.timeout, timeoutMs);
     to.bytes(nfta.set.userdata, remarksOf(keys, data));
-    if (hasCounters === true) to.nest(nfta.set.expr, () => writeExpression(to, plain(counter, String)));
+    if (hasCounters === true)
+      to.nest(nfta.set.expr, () => writeExpression(to, compileWithoutRegister(counter, String)));
   }
 
   #changeElements(
@@ -374,7 +379,10 @@ export class Transaction {
           const value = element.data;
           let held: Data | undefined;
           if (value !== undefined && data !== undefined)
-            held = typeof value === "object" ? verdictOf(value, fullName) : bytesOf(data as TypeName, value);
+            held =
+              typeof value === "object"
+                ? compileVerdict(value, fullName)
+                : encodeRegisterValue(data as TypeName, value);
           const isConcatenated = isInterval && keys.length > 1;
           this.#element(from, 0, { data: held, timeoutMs: element.timeoutMs, last: isConcatenated ? last : undefined });
           const end = isInterval && !isConcatenated ? neighbourOf(last, 1) : undefined;
@@ -409,7 +417,7 @@ function bytesTogether(parts: readonly TypeName[]): number {
 /** Encodes an element's key as its lower and upper bound. `key` has one value for each of the types in `parts`. */
 function boundsTogether(parts: readonly TypeName[], key: Element["key"], isInterval: boolean): Bounds {
   const boundsOfPart = (type: TypeName, value: Value): Bounds =>
-    isInterval ? boundsOf(type, value) : { from: bytesOf(type, value as Scalar) };
+    isInterval ? boundsOf(type, value) : { from: encodeRegisterValue(type, value as Scalar) };
   if (parts.length === 1) return boundsOfPart(parts[0] as TypeName, key as Value);
   const from = new Uint8Array(bytesTogether(parts));
   const last = isInterval ? new Uint8Array(from.length) : undefined;

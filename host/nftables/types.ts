@@ -119,7 +119,7 @@ export const addressType = { IPv4: "ipv4_addr", IPv6: "ipv6_addr" } as const;
 export const types: Readonly<Record<TypeName, Type>> = table;
 
 /** Encodes a value as a register holds it. @throws HOST_INVALID_ARGUMENT */
-export function bytesOf(type: TypeName, value: Scalar): Uint8Array {
+export function encodeRegisterValue(type: TypeName, value: Scalar): Uint8Array {
   const { bytes, order, names } = types[type];
   const number = typeof value === "number" ? value : names?.[value];
   if (number !== undefined) {
@@ -146,7 +146,7 @@ function parse(type: TypeName, text: string): Uint8Array | undefined {
   return name.at(-1) === 0 ? name : undefined;
 }
 
-/** Decodes a register's bytes, the inverse of `bytesOf`. It returns numbers, and never their symbolic names. */
+/** Decodes a register's bytes, the inverse of `encodeRegisterValue`. It returns numbers, and never their symbolic names. */
 export function scalarOf(type: TypeName, bytes: Buffer): Scalar {
   if (type === "ipv4_addr" || type === "ipv6_addr") return ipFromBytes(bytes);
   if (type === "ether_addr") return (bytes.toString("hex").match(/../g) ?? []).join(":");

@@ -1,7 +1,7 @@
 /** Encodes the values of rules and set elements as bytes: single values, intervals and prefixes. */
 import { hostError } from "../error.ts";
 import type { Value } from "./rules.ts";
-import { bytesOf, type TypeName, types } from "./types.ts";
+import { encodeRegisterValue, type TypeName, types } from "./types.ts";
 
 export interface Bounds {
   readonly from: Uint8Array;
@@ -12,11 +12,12 @@ export interface Bounds {
 }
 
 export function boundsOf(type: TypeName, value: Value): Bounds {
-  if (typeof value === "object") return { from: bytesOf(type, value.from), to: bytesOf(type, value.to) };
+  if (typeof value === "object")
+    return { from: encodeRegisterValue(type, value.from), to: encodeRegisterValue(type, value.to) };
   const slash = typeof value === "string" && type !== "ifname" ? value.indexOf("/") : -1;
-  if (slash < 0) return { from: bytesOf(type, value) };
+  if (slash < 0) return { from: encodeRegisterValue(type, value) };
   const text = value as string;
-  const from = bytesOf(type, text.slice(0, slash));
+  const from = encodeRegisterValue(type, text.slice(0, slash));
   const bits = Number(text.slice(slash + 1));
   if (!/^\d+$/.test(text.slice(slash + 1)) || bits > 8 * types[type].bytes)
     throw hostError("HOST_INVALID_ARGUMENT", `${text} is not a valid prefix`, { type });

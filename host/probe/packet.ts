@@ -2,7 +2,7 @@
 import { familyOf } from "../../base/ip.ts";
 import { encodeIp, encodeMac } from "../netlink/rtnetlink.ts";
 
-export interface Packet {
+export interface ProbePacket {
   readonly protocol: "tcp" | "udp" | "icmp";
   readonly from: string;
   readonly to: string;
@@ -22,7 +22,7 @@ const hopLimit = 64;
 const checksumOffsets = { tcp: 16, udp: 6, icmp: 2 };
 const u16 = (value: number) => [value >> 8, value & 0xff];
 
-export function protocolNumber({ protocol, to }: Packet): number {
+export function probeProtocolNumber({ protocol, to }: ProbePacket): number {
   return { tcp: 6, udp: 17, icmp: familyOf(to) === "IPv4" ? 1 : 58 }[protocol];
 }
 
@@ -32,10 +32,10 @@ export function echoTypes(address: string): { readonly request: number; readonly
 }
 
 /** @throws HOST_INVALID_ARGUMENT */
-export function ipPacket(packet: Packet): Buffer {
+export function ipPacket(packet: ProbePacket): Buffer {
   const isIpv4 = familyOf(packet.to) === "IPv4";
   const addresses = [...encodeIp(packet.from).bytes, ...encodeIp(packet.to).bytes];
-  const protocol = protocolNumber(packet);
+  const protocol = probeProtocolNumber(packet);
   const segment = Buffer.from(segmentOf(packet));
   const pseudoHeader = isIpv4 && packet.protocol === "icmp" ? [] : [...addresses, 0, protocol, ...u16(segment.length)];
   segment.writeUInt16BE(checksum([...pseudoHeader, ...segment]), checksumOffsets[packet.protocol]);
@@ -45,13 +45,13 @@ export function ipPacket(packet: Packet): Buffer {
   return Buffer.from([...start, ...u16(checksum([...start, ...addresses])), ...addresses, ...segment]);
 }
 
-export function ethernetFrame(packet: Packet, fromMac: string, toMac: string): Buffer {
+export function ethernetFrame(packet: ProbePacket, fromMac: string, toMac: string): Buffer {
   const etherType = Buffer.from(u16(familyOf(packet.to) === "IPv4" ? 0x0800 : 0x86dd));
   return Buffer.concat([encodeMac(toMac), encodeMac(fromMac), etherType, ipPacket(packet)]);
 }
 
 /** Builds the transport header and the payload, with a checksum of zero. */
-function segmentOf({ protocol, to, port, sourcePort, token, payload = token }: Packet): readonly number[] {
+function segmentOf({ protocol, to, port, sourcePort, token, payload = token }: ProbePacket): readonly number[] {
   if (protocol === "icmp") return [echoTypes(to).request, 0, 0, 0, ...token, ...token];
   const ports = [...u16(sourcePort), ...u16(port)];
   if (protocol === "udp") return [...ports, ...u16(8 + payload.length), 0, 0, ...payload];

@@ -1,7 +1,7 @@
 /** Probes in a host with one neighbour. Each call is a process of its own in the host's namespace. */
 import { expect, test } from "vitest";
 import { type ScratchNamespace, scratchNamespace } from "../testing/scratch-namespace.ts";
-import type { Probe, ProbeResult } from "./probe.ts";
+import type { PacketProbe, ProbeResult } from "./probe.ts";
 
 async function connect(host: ScratchNamespace, other: ScratchNamespace): Promise<void> {
   await host.run("ip", "link", "add", "eth0", "type", "veth", "peer", "eth0", "netns", other.name);
@@ -11,11 +11,15 @@ async function connect(host: ScratchNamespace, other: ScratchNamespace): Promise
   }
 }
 
-const program = (probes: readonly Probe[], patienceMs: number) =>
+const program = (probes: readonly PacketProbe[], patienceMs: number) =>
   `const { sendProbes } = await import("${new URL("probe.ts", import.meta.url).href}");
    console.log(JSON.stringify(await sendProbes(${JSON.stringify(probes)}, ${patienceMs})));`;
 
-async function send(host: ScratchNamespace, probes: readonly Probe[], patienceMs: number): Promise<ProbeResult[]> {
+async function send(
+  host: ScratchNamespace,
+  probes: readonly PacketProbe[],
+  patienceMs: number,
+): Promise<ProbeResult[]> {
   const { stdout, stderr } = await host.run(process.execPath, "-e", program(probes, patienceMs));
   expect(stderr).toBe("");
   return JSON.parse(stdout);
@@ -38,7 +42,7 @@ test.each([
   const leaving = { from: own, to: far };
   const passed = { kind: "passed" };
   const policy = { kind: "dropped", by: { table: { family: "inet", name: "site" }, chain: "in" } };
-  const discarded: readonly Probe[] = [
+  const discarded: readonly PacketProbe[] = [
     { ...arriving, protocol: "tcp", port: 1 },
     { ...arriving, protocol: "udp", port: 1 },
     { ...arriving, protocol: "tcp", port: 2 },
@@ -56,7 +60,7 @@ test.each([
   ]);
   expect((await host.run("sysctl", "-n", "net.netfilter.nf_conntrack_count")).stdout).toBe("0\n");
 
-  const delivered: readonly Probe[] = [
+  const delivered: readonly PacketProbe[] = [
     { ...leaving, protocol: "icmp", port: 0, isDelivered: true },
     { ...leaving, protocol: "tcp", port: 4, isDelivered: true },
     { ...leaving, protocol: "tcp", port: 5, isDelivered: true },
@@ -72,7 +76,7 @@ test.each([
 
 test("a process that is killed leaves neither a table nor a device", async () => {
   await using host = await scratchNamespace("host");
-  const lost: Probe = { protocol: "udp", from: "10.9.0.2", to: "10.9.0.1", port: 1, origin: { device: "none" } };
+  const lost: PacketProbe = { protocol: "udp", from: "10.9.0.2", to: "10.9.0.1", port: 1, origin: { device: "none" } };
   const script = `count() { (nft list tables; ip -o link) | grep -c probe; }
     "$0" -e "$1" & until [ "$(count)" = 3 ]; do sleep 0.05; done
     kill -9 $!; wait; count`;

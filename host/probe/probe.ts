@@ -24,10 +24,10 @@ import { commit, commitOwned } from "../nftables/kernel.ts";
 import { listTables } from "../nftables/listing.ts";
 import { assign, discard, jump, match, type Rule, transportHas } from "../nftables/rules.ts";
 import { Transaction } from "../nftables/transaction.ts";
-import { echoTypes, ethernetFrame, ipPacket, type Packet, protocolNumber, tokenOffset } from "./packet.ts";
+import { echoTypes, ethernetFrame, ipPacket, type ProbePacket, probeProtocolNumber, tokenOffset } from "./packet.ts";
 import { type RulePlace, type TraceStep, takeSteps } from "./trace.ts";
 
-export interface Probe extends Pick<Packet, "protocol" | "from" | "to" | "port"> {
+export interface PacketProbe extends Pick<ProbePacket, "protocol" | "from" | "to" | "port"> {
   /**
    * Where the packet starts: on the host (the default), in the network namespace `netns`, or as a frame that arrives at
    * an interface.
@@ -96,7 +96,7 @@ const pollMs = 10;
  * or unanswered. It requires root.
  * @throws HOST_REQUIREMENT_MISSING, HOST_NFTABLES_REFUSED
  */
-export async function sendProbes<Given extends Probe>(
+export async function sendProbes<Given extends PacketProbe>(
   probes: readonly Given[],
   patienceMs: Millis = 1_000,
 ): Promise<readonly (Given & ProbeResult)[]> {
@@ -133,18 +133,18 @@ function hold(held: AsyncDisposableStack, descriptor: number, purpose: string): 
   throw hostError("HOST_REQUIREMENT_MISSING", `cannot ${purpose}: ${text}`, { errno: name });
 }
 
-interface Flight<Given extends Probe = Probe> {
+interface Flight<Given extends PacketProbe = PacketProbe> {
   readonly probe: Given;
-  readonly packet: Packet;
+  readonly packet: ProbePacket;
   readonly sent: Watched;
   readonly answer?: Watched;
 }
 
-function flightOf<Given extends Probe>(probe: Given, freePort: number): Flight<Given> {
-  const packet: Packet = { ...probe, sourcePort: probe.sourcePort ?? freePort, token: randomBytes(4) };
+function flightOf<Given extends PacketProbe>(probe: Given, freePort: number): Flight<Given> {
+  const packet: ProbePacket = { ...probe, sourcePort: probe.sourcePort ?? freePort, token: randomBytes(4) };
   const watch = (signature: Signature, isDiscarded: boolean, ...more: Rule): Watched => {
     const fields = signature.map(([offset, bytes]) => transportHas(offset, bytes));
-    const rule = [match("meta l4proto", "==", protocolNumber(packet)), ...fields, ...more];
+    const rule = [match("meta l4proto", "==", probeProtocolNumber(packet)), ...fields, ...more];
     return { signature, rule, isDiscarded, steps: [] };
   };
   const token = [tokenOffset, [...(probe.payload ?? packet.token).subarray(0, 4)]] as const;
@@ -201,7 +201,7 @@ function tracing(family: "inet" | "bridge", table: string, watched: readonly Wat
   return to;
 }
 
-async function inject(injector: number, packet: Packet, { device, fromMac, toMac }: Arrival): Promise<void> {
+async function inject(injector: number, packet: ProbePacket, { device, fromMac, toMac }: Arrival): Promise<void> {
   const link = await getLink(device);
   if (link === undefined) return;
   const index = Buffer.alloc(4);
@@ -250,7 +250,7 @@ function fateOf(steps: readonly TraceStep[], ownTable: string): Fate {
   return { kind: "lost", at: (last?.chain as HookName | "routing" | undefined) ?? "start" };
 }
 
-function isFinal({ isDelivered, fate, answer }: Probe & ProbeResult): boolean {
+function isFinal({ isDelivered, fate, answer }: PacketProbe & ProbeResult): boolean {
   if (fate.kind !== "passed") return fate.kind === "dropped";
   return !isDelivered || (answer !== undefined && answer.kind !== "lost");
 }

@@ -5,7 +5,7 @@ import { readSync } from "node:fs";
 import { messagesIn } from "../netlink/message.ts";
 import { nfta } from "../nftables/attributes.ts";
 import { verdicts } from "../nftables/expressions.ts";
-import { tableOf } from "../nftables/listing.ts";
+import { listedTable } from "../nftables/listing.ts";
 import type { Table } from "../nftables/transaction.ts";
 
 /** A rule, or the policy of a chain. */
@@ -37,7 +37,7 @@ export function* takeSteps(socket: number): Generator<TraceStep> {
       const policy = attributes.number(NFTA_TRACE.POLICY);
       const code = policy ?? attributes.nested(NFTA_TRACE.VERDICT)?.number(nfta.verdict.code) ?? verdicts.continue;
       yield {
-        table: tableOf(message),
+        table: listedTable(message),
         chain: attributes.text(NFTA_TRACE.CHAIN) ?? "",
         handle: policy === undefined ? attributes.number(NFTA_TRACE.RULE_HANDLE) : undefined,
         id: attributes.number(NFTA_TRACE.ID) ?? 0,
@@ -61,6 +61,6 @@ export function placeText({ table, chain, handle }: RulePlace): string {
   return `${handle === undefined ? "the policy" : `rule ${handle}`} of ${table.family} ${table.name} ${chain}`;
 }
 
-export function isWeaves({ table }: RulePlace): boolean {
+export function isWeaveTable({ table }: RulePlace): boolean {
   return /^weave(_|$)/.test(table.name);
 }

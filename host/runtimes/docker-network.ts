@@ -29,7 +29,7 @@ export const unisolatedLabel = "weave.isolated-by-router";
  * The result of `ensureDockerNetwork`. The state is `absent` if no Docker answers. With `refused`, the message `why`
  * starts with "Docker" and includes the remedy.
  */
-export type DockerNetwork =
+export type DockerNetworkResult =
   | { readonly state: "there" | "made" | "absent" }
   | { readonly state: "refused"; readonly why: string };
 
@@ -49,7 +49,7 @@ export async function dockerNetworkSubnet(): Promise<string | undefined> {
  * Creates Docker's network `weave`, or replaces it if it has a different subnet.
  * @param subnet the mesh's default subnet, such as `10.32.0.0/13`
  */
-export async function ensureDockerNetwork(subnet: string): Promise<DockerNetwork> {
+export async function ensureDockerNetwork(subnet: string): Promise<DockerNetworkResult> {
   const found = await askDocker(`/networks/${weave}`);
   if (found === undefined) return { state: "absent" };
   if (found.status === 200) {
@@ -128,7 +128,7 @@ function subnetOf({ text }: DockerAnswer): string | undefined {
   return driver === weave ? IPAM?.Config?.[0]?.Subnet : undefined;
 }
 
-function refusal(what: string, answer: DockerAnswer | undefined): DockerNetwork {
+function refusal(what: string, answer: DockerAnswer | undefined): DockerNetworkResult {
   const text = answer === undefined ? "it did not answer" : (messageIn(answer.text) ?? answer.text);
   return { state: "refused", why: `Docker did not ${what}: ${text}` };
 }

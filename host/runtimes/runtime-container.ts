@@ -23,7 +23,7 @@ export type SentInspection = Sent<
 >;
 
 /** A container as Docker lists it. Unlike `inspect`, the list does not wait for a container that is starting. */
-export interface ListedContainer {
+export interface DockerListEntry {
   readonly id: string;
   readonly name: string;
   readonly isRunning: boolean;
@@ -33,11 +33,11 @@ export interface ListedContainer {
   readonly image: string | undefined;
   /** The name or the id of the network on which the container was created. */
   readonly firstNetwork: string | undefined;
-  readonly networks: readonly Membership[];
+  readonly networks: readonly NetworkMembership[];
 }
 
 /** The answer to `inspect`, which both runtimes give only when the container has finished starting. */
-export interface InspectedContainer extends ListedContainer {
+export interface InspectedContainer extends DockerListEntry {
   /** `pid` and `netns` are undefined unless the container is running. */
   readonly pid: number | undefined;
   readonly netns: string | undefined;
@@ -113,7 +113,7 @@ function mayChangeRules({ Privileged, CapAdd }: Privileges): boolean {
 }
 
 /** A container on one of its runtime's networks, of any driver. */
-export interface Membership {
+export interface NetworkMembership {
   /** The network's name. If the user gave the network's id, Docker reports the id until the container's first start. */
   readonly network: string;
   /** Docker's id for the interface. It is undefined, and the addresses are empty, while the container is stopped. */
@@ -136,13 +136,13 @@ export interface PublishedPort {
   readonly port: number;
 }
 
-export function parseListed(sent: Sent<ContainerInfo>): ListedContainer {
+export function parseListed(sent: Sent<ContainerInfo>): DockerListEntry {
   return {
     id: String(sent.Id),
     // Take the name with a single slash. The other names come from `--link`, such as `/proxy/web`.
     name: sent.Names?.find((name) => name.lastIndexOf("/") === 0)?.slice(1) ?? "",
     isRunning: sent.State === "running" || sent.State === "paused",
-    labels: labelsIn(sent.Labels),
+    labels: runtimeLabelsIn(sent.Labels),
     image: sent.ImageID || undefined,
     firstNetwork: networkOfMode(sent.HostConfig?.NetworkMode),
     networks: membershipsIn(sent.NetworkSettings?.Networks ?? {}, []),
@@ -160,7 +160,7 @@ export function parseInspected(sent: SentInspection): InspectedContainer {
     id,
     name: String(sent.Name).replace(/^\//, ""),
     isRunning: pid !== undefined,
-    labels: labelsIn(config?.Labels),
+    labels: runtimeLabelsIn(config?.Labels),
     image: sent.Image || undefined,
     firstNetwork: networkOfMode(hostConfig?.NetworkMode),
     networks: membershipsIn(settings?.Networks ?? {}, textsIn([id.slice(0, 12), config?.Hostname])),
@@ -196,7 +196,9 @@ export function isHealthy({ health, isPaused }: Pick<InspectedContainer, "health
 }
 
 /** The labels of a container or an image. */
-export function labelsIn(sent: Sent<Record<string, string>> | null | undefined): Readonly<Record<string, string>> {
+export function runtimeLabelsIn(
+  sent: Sent<Record<string, string>> | null | undefined,
+): Readonly<Record<string, string>> {
   return Object.fromEntries(Object.entries(sent ?? {}).map(([key, value]) => [key, String(value)]));
 }
 
@@ -204,7 +206,7 @@ function networkOfMode(mode: string | null | undefined): string | undefined {
   return mode === "default" ? "bridge" : mode || undefined;
 }
 
-function membershipsIn(networks: SentNetworks, implicitAliases: readonly string[]): readonly Membership[] {
+function membershipsIn(networks: SentNetworks, implicitAliases: readonly string[]): readonly NetworkMembership[] {
   return Object.entries(networks).map(([network, sent]) => ({
     network,
     endpoint: sent?.EndpointID || undefined,

@@ -12,7 +12,7 @@ import { type ChainSpec, type SetSpec, sectionOf, setOf, stageChains, type Table
 import { accept, drop, goto, masquerade, match, type NamedSet, type Rule, set } from "../nftables/rules.ts";
 import { outsidersAsMeshRules } from "./source-rules.ts";
 
-export interface EgressPorts {
+export interface GuardedEgressPorts {
   readonly ours: readonly EgressInterface[];
   readonly foreign: readonly string[];
 }
@@ -63,7 +63,7 @@ function commonSets(ours: readonly EgressInterface[]): readonly SetSpec[] {
 }
 
 /** Returns the rules for the family `bridge`. `checked` names the chain that checks a port's source addresses. */
-export function egressFrames({ ours, foreign }: EgressPorts, checked: string): FramePart {
+export function egressFrames({ ours, foreign }: GuardedEgressPorts, checked: string): FramePart {
   if (ours.length === 0) return nothing;
   const forged = [
     match("ether saddr", "==", set(macs.name)),
@@ -114,7 +114,7 @@ export function egressFrames({ ours, foreign }: EgressPorts, checked: string): F
 }
 
 /** Returns the rules for the family `inet`. The rules in `arriving` run before connection tracking. */
-export function egressPackets({ ours }: EgressPorts): Part {
+export function egressPackets({ ours }: GuardedEgressPorts): Part {
   if (ours.length === 0) return nothing;
   const forwarded: readonly Rule[] = [
     [match("oifname", "!=", egressBridge), accept],

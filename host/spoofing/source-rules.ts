@@ -32,7 +32,7 @@ import { addressType } from "../nftables/types.ts";
 import { hasOptions } from "./header-rules.ts";
 
 /** The address lists of the source check. Each list holds IPv4 and IPv6 intervals, which must not overlap. */
-export interface Sources {
+export interface SourceLists {
   /** The mesh's range. The datapath process checks which host may use these sources (decision 0065). */
   readonly mesh: readonly Interval[];
   /** The addresses at which containers receive: `mesh`, plus the addresses of this host's containers outside it. */
@@ -66,7 +66,7 @@ interface Part {
   readonly arriving: readonly Rule[];
 }
 
-type AddressList = Exclude<keyof Sources, "published">;
+type AddressList = Exclude<keyof SourceLists, "published">;
 
 /**
  * The packet mark of a frame that is addressed to the host's MAC. The family `inet` cannot see that by itself, because
@@ -102,13 +102,13 @@ const isIn = (end: "saddr" | "daddr", list: SetName, family: IpFamily) =>
 const inBothFamilies = (ruleOf: (family: IpFamily) => Rule) => ipFamilies.map(ruleOf);
 
 /** Declares the set for an address list. Without `sources`, it keeps the elements that an earlier router wrote. */
-function addressSet(sources: Sources | undefined, list: AddressList, family: IpFamily): SetSpec {
+function addressSet(sources: SourceLists | undefined, list: AddressList, family: IpFamily): SetSpec {
   const named: NamedSet = { name: setName(list, family), key: addressType[family], flags: ["interval"] };
   const isOfFamily = ({ from }: Interval) => String(from).includes(":") === (family === "IPv6");
   return sources === undefined ? named : setOf(named, sources[list].filter(isOfFamily));
 }
 
-function publishedSets(sources: Sources | undefined, family: IpFamily): readonly SetSpec[] {
+function publishedSets(sources: SourceLists | undefined, family: IpFamily): readonly SetSpec[] {
   const published = sources?.published.filter(({ address }) => familyOf(address) === family);
   return [
     {
@@ -205,7 +205,7 @@ export const containerCopyRules: readonly Rule[] = ipFamilies.flatMap((family) =
 });
 
 /** Returns the source check for the family `bridge`. If `sources` is undefined, the sets keep their elements. */
-export function sourceFrames(sources: Sources | undefined): Part {
+export function sourceFrames(sources: SourceLists | undefined): Part {
   const lists = ["mesh", "receivers", "elsewhere", "own", "internet"] as const;
   return {
     sets: [
@@ -351,7 +351,7 @@ export const outsidersAsMeshRules: readonly Rule[] = inBothFamilies((family) => 
 ]);
 
 /** Returns the source check for the family `inet`. If `sources` is undefined, the sets keep their elements. */
-export function sourcePackets(sources: Sources | undefined): Part {
+export function sourcePackets(sources: SourceLists | undefined): Part {
   return {
     sets: [
       addressSet(sources, "routed", "IPv4"),

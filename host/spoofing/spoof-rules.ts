@@ -36,8 +36,8 @@ import {
   set,
   update,
 } from "../nftables/rules.ts";
-import type { Selector } from "../nftables/selectors.ts";
-import { type EgressPorts, egressFrames, egressPackets } from "./egress-rules.ts";
+import type { PacketSelector } from "../nftables/selectors.ts";
+import { egressFrames, egressPackets, type GuardedEgressPorts } from "./egress-rules.ts";
 import { headerChains, headerRules } from "./header-rules.ts";
 import {
   containerCopyRules,
@@ -45,7 +45,7 @@ import {
   optionErrorRules,
   programAsContainerRule,
   reassemblyErrorRules,
-  type Sources,
+  type SourceLists,
   sourceFrames,
   sourcePackets,
 } from "./source-rules.ts";
@@ -103,9 +103,9 @@ export const refusedMaps = {
 
 const { macs, senders4, addresses4, addresses6, networks4, networks6, broadcasts4, floating4, routers6 } = identitySets;
 /** Matches if the set contains the pair of the frame's input port and this field's value. */
-const mayUse = (field: Selector, { name }: NamedSet): Statement => match(["iifname", field], "==", set(name));
+const mayUse = (field: PacketSelector, { name }: NamedSet): Statement => match(["iifname", field], "==", set(name));
 /** Tests whether the set contains the pair of the frame's output port and this field's value. */
-const isAt = (field: Selector, operator: "==" | "!=", { name }: NamedSet) =>
+const isAt = (field: PacketSelector, operator: "==" | "!=", { name }: NamedSet) =>
   match(["oifname", field], operator, set(name));
 const overlayPorts = "weave-*";
 const fromOverlay = match("iifname", "==", overlayPorts);
@@ -152,7 +152,7 @@ const acceptOrdinary = (receiver: "host" | "other"): Rule => [
  * error to the quoted connection on whichever interface it arrives. So a host in one of a container's networks could
  * otherwise lower the path MTU of connections in the container's other networks, or end them.
  */
-const aboutOwnPacket = (quotedSource: Selector, own: readonly NamedSet[]): readonly Rule[] => [
+const aboutOwnPacket = (quotedSource: PacketSelector, own: readonly NamedSet[]): readonly Rule[] => [
   ...own.map((addresses): Rule => [isAt(quotedSource, "==", addresses), { verdict: "return" }]),
   [drop("misaddressed")],
 ];
@@ -399,7 +399,7 @@ const commonFrames = {
  * Returns the most common packets, for which base chains get a shortcut rule: unicast between containers (seen through
  * br_netfilter), and unicast from Docker's containers to the internet.
  */
-function commonPackets({ ours }: EgressPorts): NonNullable<TableSpec["commonPackets"]> {
+function commonPackets({ ours }: GuardedEgressPorts): NonNullable<TableSpec["commonPackets"]> {
   const fromMesh = match("iifname", "==", overlayBridge);
   const fromEgress = ours.length === 0 ? [] : [match("iifname", "==", egressBridge)];
   return {
@@ -418,8 +418,8 @@ function commonPackets({ ours }: EgressPorts): NonNullable<TableSpec["commonPack
  */
 export function spoofTables(
   elementsOf: (set: keyof typeof identitySets) => readonly Element[],
-  egressPorts: EgressPorts,
-  sources: Sources | undefined,
+  egressPorts: GuardedEgressPorts,
+  sources: SourceLists | undefined,
   countsDnsShares = false,
 ): readonly TableSpec[] {
   const identities = Object.values(identitySets).map((named) => ({ ...named, elements: elementsOf(named.name) }));

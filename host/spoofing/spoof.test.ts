@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
 import { gatewayState } from "../../features/host-access/gateway.ts";
-import { type AttachRequest, reconcileAttachments } from "../containers/attach.ts";
+import { type InterfaceRequest, reconcileAttachments } from "../containers/attach.ts";
 import { closeWithoutAddress, ensureBridge, overlayBridge } from "../devices/bridge.ts";
 import { everythingChanged } from "../kernel/watch.ts";
 import { getLink } from "../netlink/link.ts";
@@ -26,8 +26,12 @@ async function hostWithBridge(): Promise<ScratchNamespace> {
   return host;
 }
 
-const attach = (container: ScratchNamespace, host: ScratchNamespace, last: number, more: Partial<AttachRequest> = {}) =>
-  attachOn(host, requestFor(container, last, more));
+const attach = (
+  container: ScratchNamespace,
+  host: ScratchNamespace,
+  last: number,
+  more: Partial<InterfaceRequest> = {},
+) => attachOn(host, requestFor(container, last, more));
 
 /** Sends frames of `ethwe`, which a line of Python makes with the words below. */
 async function send(from: ScratchNamespace, frames: string): Promise<void> {

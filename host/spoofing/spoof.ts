@@ -29,8 +29,8 @@ import type { Kernel } from "../kernel/state.ts";
 import { listElements } from "../nftables/listing.ts";
 import type { Element, Value } from "../nftables/rules.ts";
 import { isAllowed, parseAllowedAddress } from "./allowed-address.ts";
-import type { EgressPorts } from "./egress-rules.ts";
-import type { Sources } from "./source-rules.ts";
+import type { GuardedEgressPorts } from "./egress-rules.ts";
+import type { SourceLists } from "./source-rules.ts";
 import { type identitySets, refusedMaps, spoofTable, spoofTables } from "./spoof-rules.ts";
 
 /** The source addresses that a port may use. */
@@ -57,8 +57,8 @@ export class AntiSpoofing {
   readonly netns: string | undefined;
   readonly #kernel: Pick<Kernel, "set" | "gate">;
   readonly #ports = new Map<string, PortElements>();
-  #egressPorts: EgressPorts = { ours: [], foreign: [] };
-  #sources: Sources | undefined;
+  #egressPorts: GuardedEgressPorts = { ours: [], foreign: [] };
+  #sources: SourceLists | undefined;
   #countsDnsShares = false;
 
   constructor(kernel: Pick<Kernel, "netns" | "set" | "gate">) {
@@ -95,14 +95,14 @@ export class AntiSpoofing {
   }
 
   /** Updates the rules for the ports of Docker's docker_gwbridge. An egress interface without addresses is blocked. */
-  async guardEgressPorts(ports: EgressPorts): Promise<void> {
+  async guardEgressPorts(ports: GuardedEgressPorts): Promise<void> {
     this.#egressPorts = ports;
     await this.#declare();
     await this.#kernel.gate.update(ports.ours.flatMap(({ port, addresses }) => (addresses.length > 0 ? port : [])));
   }
 
   /** Sets the address lists against which the sources of packets from the mesh are checked. */
-  guardSources(sources: Sources): Promise<void> {
+  guardSources(sources: SourceLists): Promise<void> {
     this.#sources = sources;
     return this.#declare();
   }

@@ -10,7 +10,7 @@ import { isInstalled } from "../run.ts";
 import { installCommand } from "./packages.ts";
 import { isInUserNamespace } from "./user-namespace.ts";
 
-export interface Requirement {
+export interface SystemRequirement {
   readonly name: "root" | "/dev/net/tun" | "/proc/sys" | "nsenter";
   readonly met: boolean;
   /** What the user should do if the requirement is not met. */
@@ -23,7 +23,7 @@ const tunInContainer =
   'give the container /dev/net/tun: on Proxmox run pct set ID --dev0 /dev/net/tun; for LXC add "lxc.mount.entry = /dev/net/tun dev/net/tun none bind,create=file" to its configuration';
 
 /** Checks all requirements, and returns each with its result. */
-export async function checkRequirements(): Promise<readonly Requirement[]> {
+export async function checkRequirements(): Promise<readonly SystemRequirement[]> {
   const settingsError = await accessError("/proc/sys/net/ipv4/ip_forward", constants.W_OK);
   return [
     { name: "root", met: process.geteuid?.() === 0, remedy: "run it as root: it changes the host's network" },

@@ -1,6 +1,6 @@
 /** Attaches containers to a scratch host, and keeps the list that a router would have in its table. */
 import { type Cidr, parseAddressWithPrefix } from "../../base/address.ts";
-import { type AttachRequest, attachContainer } from "../containers/attach.ts";
+import { attachContainer, type InterfaceRequest } from "../containers/attach.ts";
 import type { Attachment } from "../containers/attachment.ts";
 import type { ScratchNamespace } from "./scratch-namespace.ts";
 
@@ -8,7 +8,7 @@ const lists = new WeakMap<ScratchNamespace, readonly Attachment[]>();
 
 export const attachedOn = (host: ScratchNamespace) => lists.get(host) ?? [];
 
-export async function attachOn(host: ScratchNamespace, request: AttachRequest): Promise<Attachment> {
+export async function attachOn(host: ScratchNamespace, request: InterfaceRequest): Promise<Attachment> {
   const attached = await attachContainer(host.spoofing, request, attachedOn(host));
   lists.set(host, [...attachedOn(host).filter((one) => one.hostInterface !== attached.hostInterface), attached]);
   return attached;
@@ -18,8 +18,8 @@ export async function attachOn(host: ScratchNamespace, request: AttachRequest): 
 export function requestFor(
   container: ScratchNamespace,
   last: number,
-  more: Partial<AttachRequest> = {},
-): AttachRequest {
+  more: Partial<InterfaceRequest> = {},
+): InterfaceRequest {
   return {
     netns: container.path,
     containerId: container.name,

@@ -1,5 +1,5 @@
 /** Frames for the trials of BPF programs, in hex. They have only the fields that the programs read: all other bytes are zero. */
-import { bytesOf } from "../nftables/types.ts";
+import { encodeRegisterValue } from "../nftables/types.ts";
 
 export const etherTypes = { ipv4: 0x0800, arp: 0x0806, vlan: 0x8100, ipv6: 0x86dd, outerVlan: 0x88a8, lldp: 0x88cc };
 export const protocols = {
@@ -23,7 +23,7 @@ export const hex = (value: number, bytes: number) => value.toString(16).padStart
 export const zeros = (bytes: number) => "00".repeat(bytes);
 
 export function addressHex(address: string): string {
-  return Buffer.from(bytesOf(address.includes(":") ? "ipv6_addr" : "ipv4_addr", address)).toString("hex");
+  return Buffer.from(encodeRegisterValue(address.includes(":") ? "ipv6_addr" : "ipv4_addr", address)).toString("hex");
 }
 
 /** All types but the last are those of VLAN tags. */

@@ -3,8 +3,8 @@ import { isDeepStrictEqual } from "node:util";
 import { sleeveMark } from "../devices/bridge.ts";
 import { egressBridge } from "../devices/network-devices.ts";
 import type { Element } from "../nftables/rules.ts";
-import { type EgressPorts, egressFrames, egressPackets, heldPortsTable } from "../spoofing/egress-rules.ts";
-import type { Sources } from "../spoofing/source-rules.ts";
+import { egressFrames, egressPackets, type GuardedEgressPorts, heldPortsTable } from "../spoofing/egress-rules.ts";
+import type { SourceLists } from "../spoofing/source-rules.ts";
 import { spoofTables } from "../spoofing/spoof-rules.ts";
 import { ipOptions, unlistedOptions } from "./header-trials.ts";
 import {
@@ -26,11 +26,11 @@ const ours = [web, db, loose].map((port, index) => ({
   mac: `02:00:00:00:01:0${index}`,
   addresses: [`172.18.0.${index + 2}`, `fd18::${index + 2}`],
 }));
-const ports: EgressPorts = { ours, foreign: [swarm, other] };
+const ports: GuardedEgressPorts = { ours, foreign: [swarm, other] };
 
 /** Packets from this port get the mark of a container that another CNI plugin has connected. */
 const delegated = 1004;
-const sources: Sources = {
+const sources: SourceLists = {
   mesh: [
     { from: "10.32.0.0", to: "10.39.255.255" },
     { from: "fd00::", to: "fd00::ffff:ffff" },

@@ -9,7 +9,7 @@ import {
   optionErrorRules,
   programAsContainerRule,
   reassemblyErrorRules,
-  type Sources,
+  type SourceLists,
   sourceFrames,
   sourcePackets,
 } from "../spoofing/source-rules.ts";
@@ -76,7 +76,7 @@ const layout: Layout = {
 
 const between = (from: string, to = from) => ({ from, to });
 const mesh = [between("10.32.0.0", "10.39.255.255"), between("fd00::", "fd00::ffff:ffff")];
-const sources: Sources = {
+const sources: SourceLists = {
   mesh,
   receivers: [...mesh, between("192.168.7.9"), between("fd07::9")],
   elsewhere: [

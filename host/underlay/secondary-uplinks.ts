@@ -18,7 +18,7 @@ import { isOverlayDevice } from "../devices/network-devices.ts";
 import { hasStrictFilter } from "../devices/sysctl.ts";
 import { routingNumbers } from "../kernel/state.ts";
 import { listAddresses } from "../netlink/address.ts";
-import { listRoutes, mainTable, type NextHop, type Route, routeOf } from "../netlink/route.ts";
+import { listRoutes, lookUpRoute, mainTable, type NextHop, type Route } from "../netlink/route.ts";
 import { configuredProtocols, internetSample } from "./route.ts";
 import { isInternalDevice } from "./underlay-devices.ts";
 
@@ -63,7 +63,7 @@ export async function readSecondaryUplinks(family: IpFamily, netns?: string): Pr
   // With several next hops, the kernel's choice depends on the client, so none of them is the first uplink.
   const isMultipath = (defaults[0]?.length ?? 0) > 1;
   const outsideRoute = async (from?: string) => {
-    const route = await routeOf({ to, from }, netns);
+    const route = await lookUpRoute({ to, from }, netns);
     return route && !routingNumbers.includes(route.table) ? route : undefined;
   };
   const usual = (await outsideRoute()) ?? { table: mainTable, ...hops[0] };

@@ -22,7 +22,7 @@ export interface Uplink {
 }
 
 /** The uplinks of one IP family. */
-export interface Uplinks {
+export interface DiscoveredUplinks {
   /** The uplinks, best first. Empty unless weave can choose: there are at least two uplinks, and no `obstacle`. */
   readonly uplinks: readonly Uplink[];
   /** The interface of the default route, if all default routes use the same interface. */
@@ -42,7 +42,7 @@ export interface Uplinks {
  */
 export const exemptMax = 1_024;
 
-export const noUplinks: Uplinks = { uplinks: [], exempt: [] };
+export const noUplinks: DiscoveredUplinks = { uplinks: [], exempt: [] };
 
 /** Loopback, link-local and multicast addresses. */
 const localScopes = {
@@ -59,7 +59,7 @@ const publicSample = { IPv4: "198.51.100.1", IPv6: "2001:db8::1" };
  * Reads the uplinks of one IP family. It lists all routes only if the host has default routes on several interfaces.
  * @throws HOST_NETLINK_REFUSED
  */
-export async function readUplinks(family: IpFamily, netns?: string): Promise<Uplinks> {
+export async function readUplinks(family: IpFamily, netns?: string): Promise<DiscoveredUplinks> {
   const listed = await listRoutes({ family, table: mainTable, prefixLength: 0 }, netns);
   const defaults = listed.toSorted((a, b) => (a.metric ?? 0) - (b.metric ?? 0));
   if (new Set(defaults.flatMap(({ device }) => device ?? [])).size < 2)

@@ -3,7 +3,7 @@ import { type Cidr, formatIpv4, parseCidr } from "../../base/address.ts";
 import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import type { IpamReply } from "../ipam-types.ts";
 import { sizeOf } from "../range.ts";
-import { encodeMessage } from "../wire.ts";
+import { encodeIpamMessage } from "../wire.ts";
 import { World, type WorldNode } from "./world.ts";
 
 export const range = parseCidr("10.32.0.0/12") as Cidr;
@@ -28,7 +28,7 @@ export function divide(world: World): World {
   const spaceOf = ({ ipam }: WorldNode) => sizeOf(ipam?.status().owned ?? []);
   for (const node of world.nodes.slice(1)) {
     const [giver = node] = world.nodes.toSorted((a, b) => spaceOf(b) - spaceOf(a));
-    const payload = encodeMessage(undefined, { kind: "space-request", number: 0, ...node.options.range });
+    const payload = encodeIpamMessage(undefined, { kind: "space-request", number: 0, ...node.options.range });
     world.step(giver, { kind: "unicast", source: node.identity.key, payload });
     world.runFor(200);
   }

@@ -11,7 +11,7 @@ import type { DurableState, DurableWrite } from "../../base/machine.ts";
 import { type Random, randomBelow, randomFraction, seededRandom } from "../../base/random.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
-import { hostIdOf, type Identity, identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity, hostIdOf, type Identity } from "../../crypto/identity.ts";
 import type { MeshMode } from "../genesis.ts";
 import { Ipam } from "../ipam.ts";
 import type { AddressOwner, IpamInput, IpamOutput, IpamReply, IpamRequest } from "../ipam-types.ts";
@@ -95,7 +95,7 @@ export class World {
     this.random = seededRandom(seed);
     this.crypto = crypto;
     for (let i = 0; i < count; i++) {
-      const identity = identityOf(crypto, seededRandom(1000 + i).bytes(32));
+      const identity = deriveIdentity(crypto, seededRandom(1000 + i).bytes(32));
       this.nodes.push(new WorldNode(i, identity, options(i)));
       this.groups.push(0);
       this.roles.admitted.add(identity.key);

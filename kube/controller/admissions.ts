@@ -17,7 +17,7 @@ import type { ApiServer } from "../api-server.ts";
 import { listAll } from "../collection.ts";
 import { kubeError } from "../error.ts";
 import { networkReasons } from "../network-condition.ts";
-import { factsOf, type NodeFacts, namesOf } from "../nodes.ts";
+import { type NodeFacts, nodeFacts, nodeNamesText } from "../nodes.ts";
 import { type MeshConfig, otherMesh } from "./mesh-config.ts";
 import { intrudersAmong, namedKeys } from "./named-keys.ts";
 import { Departures, newcomers } from "./roster.ts";
@@ -110,7 +110,7 @@ export class Admissions {
     const holders = nodes.filter(({ key, meshId }) => key !== self.key && (meshId || (key && key === first)));
     if (holders.length > 0) {
       this.#withoutRingSince = undefined;
-      return `the records of a router on ${namesOf(holders)}. Delete Nodes that are gone for good. If weave was removed from a node: kubectl annotate node NAME weave/mesh-id- weave/router-key-`;
+      return `the records of a router on ${nodeNamesText(holders)}. Delete Nodes that are gone for good. If weave was removed from a node: kubectl annotate node NAME weave/mesh-id- weave/router-key-`;
     }
     this.#withoutRingSince ??= now();
     const hadFounder = (first ?? self.key) !== self.key;
@@ -155,7 +155,7 @@ export class Admissions {
     const others = new Set(view.members.flatMap((member) => (isOutside(member, cluster) ? member.key : [])));
     const misfits = nodes.filter(({ key }) => key !== undefined && others.has(key));
     if (misfits.length === 0) return departing;
-    return `new keys of ${namesOf(misfits)}, whose routers are members but not nodes of ${cluster}. If such a machine has its own router, run weave cluster leave and weave cluster join ${cluster} there. Otherwise eject it with weave host rm on an admin host; it then returns as a node`;
+    return `new keys of ${nodeNamesText(misfits)}, whose routers are members but not nodes of ${cluster}. If such a machine has its own router, run weave cluster leave and weave cluster join ${cluster} there. Otherwise eject it with weave host rm on an admin host; it then returns as a node`;
   }
 
   /** Requests the admission of each host. A key that is refused does not delay the others. */
@@ -177,8 +177,8 @@ export class Admissions {
       });
     }
     const [first] = refused;
-    if (first === undefined) return `the admission of ${namesOf(hosts)}`;
-    return `the repair of ${namesOf(refused)}: ${first.reason}`;
+    if (first === undefined) return `the admission of ${nodeNamesText(hosts)}`;
+    return `the repair of ${nodeNamesText(refused)}: ${first.reason}`;
   }
 
   /**
@@ -252,7 +252,7 @@ export class Admissions {
     if (departed(nodes).length > 0) {
       // List the Nodes again to be sure. The watch may have missed that a Node returned, and ejecting its router would
       // disconnect all its pods.
-      const { items } = await listAll(server, { path: "/api/v1/nodes", keep: factsOf });
+      const { items } = await listAll(server, { path: "/api/v1/nodes", keep: nodeFacts });
       for (const host of departed(items)) {
         const { key, name, state } = host;
         if (state === "admin") await router.call("POST /v1/members/recover", { phrase: secret.text, dismiss: [key] });
@@ -271,7 +271,7 @@ export class Admissions {
 function otherCluster(earlier: readonly MemberView[]): Error {
   return kubeError(
     "KUBE_CONFIG_INVALID",
-    `another cluster uses this token: ${namesOf(earlier)} joined as nodes of ${earlier[0]?.cluster} before this cluster did. Remove weave here, and install it with a token for another name. If they are former nodes or thieves, eject them with weave host rm`,
+    `another cluster uses this token: ${nodeNamesText(earlier)} joined as nodes of ${earlier[0]?.cluster} before this cluster did. Remove weave here, and install it with a token for another name. If they are former nodes or thieves, eject them with weave host rm`,
   );
 }
 

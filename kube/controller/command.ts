@@ -8,7 +8,7 @@ import type { Millis } from "../../base/time.ts";
 import { openLog } from "../../router/process/log.ts";
 import { ApiServer } from "../api-server.ts";
 import { accessOfPod, namespaceOfPod } from "../service-account.ts";
-import { Controller } from "./controller.ts";
+import { ClusterController } from "./controller.ts";
 import { readSecret } from "./secret.ts";
 import { markNodesForUninstall } from "./uninstall.ts";
 
@@ -29,7 +29,7 @@ export interface KubeControllerOptions {
  */
 export async function kubeController(options: KubeControllerOptions): Promise<void> {
   const { server, secretFile, reclaimAfter, routers, sites } = options;
-  const controller = new Controller({
+  const controller = new ClusterController({
     ...clusterAccess(server),
     isK3s: options.k3s,
     secret: () => readSecret(secretFile),

@@ -36,7 +36,7 @@ const idleMs: Millis = 10_000;
 const addonsEveryMs: Millis = 15_000;
 const renewEveryMs: Millis = 2_000;
 
-export class Controller {
+export class ClusterController {
   readonly #options: ControllerOptions;
   readonly #nodes = new Nodes();
   readonly #lease: ControllerLease;

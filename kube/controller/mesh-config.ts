@@ -6,7 +6,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import type { ApiServer } from "../api-server.ts";
 import { meshIdOf } from "../enrolment.ts";
 import { kubeError } from "../error.ts";
-import { type NodeFacts, namesOf } from "../nodes.ts";
+import { type NodeFacts, nodeNamesText } from "../nodes.ts";
 import type { ConfigMap } from "../objects.ts";
 import { lostSecretAdvice, type Secret } from "./secret.ts";
 
@@ -72,6 +72,6 @@ export class MeshConfig {
 export function otherMesh(nodes: readonly NodeFacts[]): Error {
   return kubeError(
     "KUBE_CONFIG_INVALID",
-    `the routers of ${namesOf(nodes)} are in another mesh than the Secret's. ${lostSecretAdvice}. If you deleted /var/lib/weave there: kubectl annotate nodes --all weave/mesh-id-`,
+    `the routers of ${nodeNamesText(nodes)} are in another mesh than the Secret's. ${lostSecretAdvice}. If you deleted /var/lib/weave there: kubectl annotate nodes --all weave/mesh-id-`,
   );
 }

@@ -4,8 +4,8 @@
  */
 import { familyOf } from "../../base/ip.ts";
 import { areSameItems } from "../../base/lists.ts";
-import { factsOf, nodeIpsAnnotation, nodeIpsOf, siteAddresses } from "../nodes.ts";
-import type { Node, Pod } from "../objects.ts";
+import { nodeFacts, nodeIpsAnnotation, nodeIpsOf, siteAddresses } from "../nodes.ts";
+import type { KubePod, Node } from "../objects.ts";
 
 const uninitialized = "node.cloudprovider.kubernetes.io/uninitialized";
 
@@ -17,7 +17,7 @@ export interface NodeChange {
 
 /** Returns, for each IP family of the node, the first address on the mesh that the node's agent reports. */
 export function claimedAddresses(node: Node): readonly string[] {
-  const { mesh } = factsOf(node);
+  const { mesh } = nodeFacts(node);
   return siteAddresses(node).flatMap((site) => mesh.find((address) => familyOf(address) === familyOf(site)) ?? []);
 }
 
@@ -54,7 +54,7 @@ export function addressChange(
  * but keeps the `podIP` with which the pod started, and Services use the `podIP`. The chart's admission policy
  * `weave-stale-pods` checks the same conditions.
  */
-export function isStale({ metadata, status }: Pod): boolean {
+export function isStale({ metadata, status }: KubePod): boolean {
   const isReplaced = metadata.ownerReferences?.some(({ kind }) => /^(Daemon|Replica|Stateful)Set$/.test(kind));
   const hasMoved = Boolean(status?.podIP && status.hostIP && status.podIP !== status.hostIP);
   return isReplaced === true && hasMoved && metadata.deletionTimestamp === undefined;

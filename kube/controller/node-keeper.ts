@@ -9,11 +9,11 @@ import { abridged, areSameItems } from "../../base/lists.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { ApiServer } from "../api-server.ts";
-import { type Collection, follow, type Surroundings } from "../collection.ts";
+import { type Collection, type CollectionDeps, follow } from "../collection.ts";
 import { Mirror } from "../mirror.ts";
 import { networkConditionOf, networkReasons } from "../network-condition.ts";
-import { factsOf, type NodeFacts, nodeIpsOf, siteAddresses } from "../nodes.ts";
-import type { KubeObject, Node, Pod } from "../objects.ts";
+import { type NodeFacts, nodeFacts, nodeIpsOf, siteAddresses } from "../nodes.ts";
+import type { KubeObject, KubePod, Node } from "../objects.ts";
 import { addressChange, claimedAddresses, isStale, type NodeChange } from "./node-addresses.ts";
 import { UnreadyRouters } from "./unready-routers.ts";
 
@@ -32,7 +32,7 @@ export interface NodeKeeperOptions {
   readonly report: (event: EventOutput) => void;
 }
 
-export interface NodeKeeperDeps extends Surroundings {
+export interface NodeKeeperDeps extends CollectionDeps {
   readonly mayAct: () => boolean;
   /** Asks a router who owns an address, or which peer has a key (`GET /v1/ipam/explain`). */
   readonly explain: (about: string) => Promise<ExplainView>;
@@ -60,11 +60,11 @@ export class NodeKeeper {
     const jobs: (() => Promise<void>)[] = [];
     if (routers) {
       const query = { labelSelector: routers };
-      const pods = this.#follow<Pod>({ path: `/api/v1/namespaces/${namespace}/pods`, query });
+      const pods = this.#follow<KubePod>({ path: `/api/v1/namespaces/${namespace}/pods`, query });
       jobs.push(() => this.#markUnready(nodes() ?? [], pods()));
     }
     if (sites) {
-      const pods = this.#follow<Pod>({ path: "/api/v1/pods", query: { fieldSelector: "spec.hostNetwork=true" } });
+      const pods = this.#follow<KubePod>({ path: "/api/v1/pods", query: { fieldSelector: "spec.hostNetwork=true" } });
       jobs.push(() => this.#writeAddresses(nodes(), sites).then(() => this.#deleteStale(pods() ?? [])));
     }
     // Each job has its own loop, because the job that writes addresses may be blocked by a router that hangs.
@@ -79,7 +79,7 @@ export class NodeKeeper {
    * Sets `NetworkUnavailable` on Nodes whose router is not ready. Kubernetes turns the condition into a taint, which
    * evicts no pod. The node's agent resets the condition when it runs again.
    */
-  async #markUnready(nodes: readonly Node[], routers: readonly Pod[] | undefined): Promise<void> {
+  async #markUnready(nodes: readonly Node[], routers: readonly KubePod[] | undefined): Promise<void> {
     if (routers === undefined) return;
     for (const node of this.#unready.update(this.#options.now(), nodes, routers)) {
       const message = `weave's router on this node is not ready. Describe its pod in the namespace ${this.#options.namespace}`;
@@ -94,9 +94,9 @@ export class NodeKeeper {
     const warnings = [...sites.keys()]
       .filter((name) => !names.includes(name))
       .map((name) => `the chart's value sites names ${name}, which is not a Node. The Nodes are ${abridged(names, 8)}`);
-    const byKey = Map.groupBy(nodes.map(factsOf), ({ key }) => key);
+    const byKey = Map.groupBy(nodes.map(nodeFacts), ({ key }) => key);
     for (const node of nodes) {
-      const { name, key } = factsOf(node);
+      const { name, key } = nodeFacts(node);
       if (siteAddresses(node).length === 0) {
         warnings.push(`start the kubelet of ${name} with --cloud-provider=external and --node-ip`);
         continue;
@@ -139,7 +139,7 @@ export class NodeKeeper {
    * Deletes the pods that have an outdated address. Weave's own pods are spared: replacing a datapath pod would
    * interrupt the node's traffic, and their addresses do not matter, because no Service leads to them.
    */
-  async #deleteStale(pods: readonly Pod[]): Promise<void> {
+  async #deleteStale(pods: readonly KubePod[]): Promise<void> {
     for (const { namespace, name, uid } of pods.filter(isStale).map(({ metadata }) => metadata)) {
       if (namespace === this.#options.namespace) continue;
       const deleted = event("info", "stale-pod-deleted", { pod: `${namespace}/${name}` });

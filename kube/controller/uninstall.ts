@@ -8,7 +8,7 @@ import type { Millis } from "../../base/time.ts";
 import type { ApiServer } from "../api-server.ts";
 import { listAll } from "../collection.ts";
 import { isWeaveCondition, networkReasons, removedCondition } from "../network-condition.ts";
-import { factsOf, type NodeFacts, namesOf } from "../nodes.ts";
+import { type NodeFacts, nodeFacts, nodeNamesText } from "../nodes.ts";
 
 interface UninstallOptions {
   readonly server: ApiServer;
@@ -28,7 +28,7 @@ const roundMs: Millis = 1_000;
 export async function markNodesForUninstall({ server, now, sleep, report }: UninstallOptions): Promise<void> {
   const deadline = now() + agentsPatienceMs;
   for (;;) {
-    const { items } = await listAll(server, { path: "/api/v1/nodes", keep: factsOf });
+    const { items } = await listAll(server, { path: "/api/v1/nodes", keep: nodeFacts });
     const unmarked = items.filter(needsMark);
     for (const { name } of unmarked)
       await server.call("PATCH", `/api/v1/nodes/${name}/status`, { status: { conditions: [removedCondition()] } });
@@ -37,7 +37,7 @@ export async function markNodesForUninstall({ server, now, sleep, report }: Unin
     );
     if (unmarked.length + silent.length === 0) return report(event("info", "nodes-marked"));
     if (now() >= deadline) {
-      const reason = `the agents of ${namesOf(silent)} did not answer. If one of them is a host of the mesh, run weave cluster leave there`;
+      const reason = `the agents of ${nodeNamesText(silent)} did not answer. If one of them is a host of the mesh, run weave cluster leave there`;
       return report(event("warn", "nodes-marked", { reason }));
     }
     await sleep(roundMs);

@@ -4,8 +4,8 @@
  */
 import type { Millis } from "../../base/time.ts";
 import { networkReasons } from "../network-condition.ts";
-import { factsOf } from "../nodes.ts";
-import type { Node, Pod } from "../objects.ts";
+import { nodeFacts } from "../nodes.ts";
+import type { KubePod, Node } from "../objects.ts";
 
 /**
  * How long a router must be unready before its Node is marked. A rolling update replaces a router within this time.
@@ -29,10 +29,10 @@ export class UnreadyRouters {
    * Returns the Nodes that still accept pods, although their router has been unready for `unreadyAfterMs` without a
    * lasting recovery.
    */
-  update(now: Millis, nodes: readonly Node[], routers: readonly Pod[]): readonly Node[] {
+  update(now: Millis, nodes: readonly Node[], routers: readonly KubePod[]): readonly Node[] {
     const podsOn = Map.groupBy(routers, ({ spec }) => spec.nodeName);
     const unready = nodes.filter((node) => {
-      const { name, isReady, network } = factsOf(node);
+      const { name, isReady, network } = nodeFacts(node);
       const pods = podsOn.get(name);
       // A node may legitimately have no router: the chart's nodeSelector may leave it to another pod network.
       const needsRouter = pods !== undefined || network?.reason === networkReasons.works;
@@ -48,11 +48,11 @@ export class UnreadyRouters {
       this.#outages.set(name, { first: this.#outages.get(name)?.first ?? now, last: now });
     for (const [name, { last }] of this.#outages) if (now - last >= recoveredAfterMs) this.#outages.delete(name);
     const isDue = ({ metadata }: Node) => now - (this.#outages.get(metadata.name)?.first ?? now) >= unreadyAfterMs;
-    return unready.filter((node) => isDue(node) && factsOf(node).network?.status !== "True");
+    return unready.filter((node) => isDue(node) && nodeFacts(node).network?.status !== "True");
   }
 }
 
-function isPodReady({ metadata, status }: Pod): boolean {
+function isPodReady({ metadata, status }: KubePod): boolean {
   const condition = status?.conditions?.find(({ type }) => type === "Ready");
   return condition?.status === "True" && metadata.deletionTimestamp === undefined;
 }

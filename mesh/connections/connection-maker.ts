@@ -26,9 +26,9 @@ import type { ConnectionId, SpareAddress } from "../mesh-types.ts";
 import { targetsMax } from "../wire.ts";
 import type { ConnectionEnd } from "./connection.ts";
 import {
-  backoffMs,
-  type Destination,
+  type DialDestination,
   destination,
+  dialBackoffMs,
   forFullPeer,
   isLiteral,
   isPeerFull,
@@ -64,7 +64,7 @@ export type MakerOutput =
   | {
       readonly kind: "dial";
       readonly endpoint: DialTarget;
-      readonly destination: Destination;
+      readonly destination: DialDestination;
       readonly isLearned: boolean;
     };
 
@@ -91,20 +91,20 @@ export class ConnectionMaker {
   readonly #defaultPort: number;
   readonly #discovery: boolean;
   readonly #hasProxy: boolean;
-  readonly #targets = new Map<string, Destination>();
-  readonly #discovered = new Map<PeerKey, Destination>();
+  readonly #targets = new Map<string, DialDestination>();
+  readonly #discovered = new Map<PeerKey, DialDestination>();
   readonly #referrals: Referrals;
-  readonly #dials = new Map<ConnectionId, Destination>();
+  readonly #dials = new Map<ConnectionId, DialDestination>();
   /**
    * The endpoints at which each neighbour can be redialled. A neighbour may be listed here before it has a
-   * `Destination`.
+   * `DialDestination`.
    */
   readonly #connected = new Map<PeerKey, readonly Endpoint[]>();
   /**
    * Pending dials to the preferred address of peers that connected in the other IP family.
    * Each is made once, and regardless of `dialsMax`.
    */
-  readonly #secondTries: Destination[] = [];
+  readonly #secondTries: DialDestination[] = [];
   readonly #spares = new SpareAddresses();
   readonly #history = new DialHistory();
   readonly #unknownPeerDials: UnknownPeerDials;
@@ -137,7 +137,7 @@ export class ConnectionMaker {
     return [...this.#targets.keys()];
   }
 
-  get destinations(): readonly Destination[] {
+  get destinations(): readonly DialDestination[] {
     return [...this.#targets.values(), ...this.#referrals.destinations, ...this.#discovered.values()];
   }
 
@@ -150,7 +150,7 @@ export class ConnectionMaker {
    * The failing `tls://` addresses that other members shared; empty while this host has a neighbour.
    * A host without neighbours may depend on such an address, so its user must see why the dials fail.
    */
-  get failingFronts(): readonly Destination[] {
+  get failingFronts(): readonly DialDestination[] {
     if (this.#connected.size > 0) return [];
     return this.#spares.destinations.filter(({ target = "", lastEnd }) => lastEnd && parseTarget(target, 1)?.tls);
   }
@@ -185,7 +185,7 @@ export class ConnectionMaker {
   }
 
   /** The destination for which the connection was dialled. */
-  destinationOf(connection: ConnectionId): Destination | undefined {
+  destinationOf(connection: ConnectionId): DialDestination | undefined {
     return this.#dials.get(connection);
   }
 
@@ -264,7 +264,10 @@ export class ConnectionMaker {
       if (destination.refusals === 0 || destination.state !== "waiting") continue;
       const degree = this.#known.degreeOf(peer);
       if (degree < destination.lastDegree)
-        destination.dueAt = Math.min(destination.dueAt, now + backoffMs(1, randomFraction(this.#random), forFullPeer));
+        destination.dueAt = Math.min(
+          destination.dueAt,
+          now + dialBackoffMs(1, randomFraction(this.#random), forFullPeer),
+        );
       destination.lastDegree = degree;
     }
   }
@@ -302,7 +305,7 @@ export class ConnectionMaker {
   }
 
   /** Records the id of the connection that was opened for a `dial` output. */
-  dialing(connection: ConnectionId, dialed: Destination): void {
+  dialing(connection: ConnectionId, dialed: DialDestination): void {
     this.#dials.set(connection, dialed);
   }
 
@@ -460,12 +463,12 @@ export class ConnectionMaker {
    * dialled meanwhile, because it would pay for the retries of all hosts that joined through it. Discovery still dials
    * it if this host needs it as a neighbour.
    */
-  wasTurnedAway({ target, peer, refusals, lastEnd }: Destination): boolean {
+  wasTurnedAway({ target, peer, refusals, lastEnd }: DialDestination): boolean {
     if (!this.#discovery || target === undefined || peer === undefined) return false;
     return refusals > 0 && isPeerFull(lastEnd) && this.#known.reachesWithoutConfined(peer);
   }
 
-  #attempt(now: Millis, due: Destination): MakerOutput | undefined {
+  #attempt(now: Millis, due: DialDestination): MakerOutput | undefined {
     if (due.nextCandidate === 0 && !this.#locateCandidates(now, due)) {
       due.state = "resolving";
       due.dueAt = now + resolveMs;
@@ -487,7 +490,7 @@ export class ConnectionMaker {
   }
 
   /** Whether the destination is a target that this host's user gave. The only address of a join token counts too. */
-  #isNamed({ target }: Destination): boolean {
+  #isNamed({ target }: DialDestination): boolean {
     return target !== undefined && this.#targets.has(target) && !this.tokenTargets.isOneOfSeveral(target);
   }
 
@@ -496,12 +499,12 @@ export class ConnectionMaker {
    * because it is at its connection limit or does not need the connection.
    */
   #isReachedAtAll(host: PeerKey): boolean {
-    const isFull = ({ peer, lastEnd }: Destination) => peer === host && isPeerFull(lastEnd);
+    const isFull = ({ peer, lastEnd }: DialDestination) => peer === host && isPeerFull(lastEnd);
     return this.#connected.has(host) || ([...this.#targets.values()].some(isFull) && this.#known.reaches(host));
   }
 
   /** Fills in the addresses to dial for a destination. Returns false if its name must be resolved first. */
-  #locateCandidates(now: Millis, due: Destination): boolean {
+  #locateCandidates(now: Millis, due: DialDestination): boolean {
     if (due.target !== undefined) {
       if (due.candidates.length > 0) return true;
       const parsed = parseTarget(due.target, this.#defaultPort) as DialTarget;
@@ -525,7 +528,7 @@ export class ConnectionMaker {
     return peer !== undefined && peer !== wanted && this.#connected.has(peer);
   }
 
-  #tryNext(now: Millis, dialed: Destination, end: ConnectionEnd): void {
+  #tryNext(now: Millis, dialed: DialDestination, end: ConnectionEnd): void {
     dialed.lastEnd = end;
     dialed.lastEndAt = now;
     dialed.dialing = undefined;
@@ -541,7 +544,7 @@ export class ConnectionMaker {
     dialed.dueAt = now;
   }
 
-  #failed(now: Millis, destination: Destination, end: ConnectionEnd): void {
+  #failed(now: Millis, destination: DialDestination, end: ConnectionEnd): void {
     if (destination.target === undefined && destination.peer === undefined) this.#referrals.forget(destination);
     this.tokenTargets.failed(destination);
     destination.state = "waiting";
@@ -562,17 +565,17 @@ export class ConnectionMaker {
   }
 
   /** Whether the destination is a peer of the topology that never answered this host and was never its neighbour. */
-  #isUnknown({ target, peer, hasAnswered }: Destination): boolean {
+  #isUnknown({ target, peer, hasAnswered }: DialDestination): boolean {
     return target === undefined && peer !== undefined && !hasAnswered && !this.#known.wasLinked(peer);
   }
 
-  #dialsUnderWay(counts: (destination: Destination) => boolean = () => true): number {
+  #dialsUnderWay(counts: (destination: DialDestination) => boolean = () => true): number {
     let count = 0;
     for (const destination of this.#dials.values()) if (destination.state === "dialing" && counts(destination)) count++;
     return count;
   }
 
-  *#destinationsOf(peer: PeerKey): Generator<Destination> {
+  *#destinationsOf(peer: PeerKey): Generator<DialDestination> {
     const discovered = this.#discovered.get(peer);
     if (discovered) yield discovered;
     for (const target of this.#targets.values()) if (target.peer === peer) yield target;

@@ -13,7 +13,7 @@ import { type Millis, never } from "../../base/time.ts";
 import type { Connection } from "./connection.ts";
 import { headroomFor } from "./connection-choice.ts";
 import { dialsMax } from "./connection-maker.ts";
-import { backoffMs } from "./destination.ts";
+import { dialBackoffMs } from "./destination.ts";
 import type { Neighbours } from "./neighbours.ts";
 
 /**
@@ -90,7 +90,7 @@ export class DatagramDialer {
     this.#wanted.set(peer, wanted);
     if (now < wanted.dueAt) this.#wakeAt = Math.min(this.#wakeAt, wanted.dueAt);
     else if (this.#hasRoomFor(peer)) {
-      wanted.dueAt = now + backoffMs(++wanted.attempts, randomFraction(random), retry);
+      wanted.dueAt = now + dialBackoffMs(++wanted.attempts, randomFraction(random), retry);
       this.#deps.open(peer);
     }
   }

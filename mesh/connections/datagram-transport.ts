@@ -157,7 +157,7 @@ export class DatagramTransport {
     const stream = new DatagramStream();
     const socket = { connection, peer, id, isOpener, stream, lingersUntil: never, reportedBacklog: 0 };
     this.#sockets.set(connection, socket);
-    this.#deps.report({ kind: "secured", connection, channel: this.#channelOf(socket) });
+    this.#deps.report({ kind: "secured", connection, channel: this.#createChannel(socket) });
     return socket;
   }
 
@@ -171,7 +171,7 @@ export class DatagramTransport {
    * Builds the substitute for a TLS channel. The exporter value is a hash of both hosts' keys and the stream id,
    * so a proof of the mesh's secret cannot be replayed on another connection.
    */
-  #channelOf({ peer, id, isOpener }: Socket): SecureChannel {
+  #createChannel({ peer, id, isOpener }: Socket): SecureChannel {
     const { crypto, self } = this.#deps;
     const keys = (isOpener ? [self, peer] : [peer, self]).map(keyBytes);
     const stream = Uint8Array.of(id >>> 24, id >>> 16, id >>> 8, id);

@@ -10,7 +10,7 @@ import { familyOf, isIp } from "../../base/ip.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { ConnectionEnd } from "./connection.ts";
 
-export interface Destination {
+export interface DialDestination {
   /** The name or address as the user wrote it. Undefined if the destination is not a target. */
   readonly target: string | undefined;
   /** The peer that is expected at this destination, or that answered there. */
@@ -49,7 +49,7 @@ export function destination(
   target: string | undefined,
   peer: PeerKey | undefined,
   dueAt: Millis,
-): Destination {
+): DialDestination {
   return {
     target,
     peer,
@@ -82,7 +82,7 @@ export function isLiteral(host: string): boolean {
  * both ends keep the one with the lower nonce, so a lower rank wins. A token has addresses of both IP families, and
  * with fully random nonces it would be chance which family two hosts end up using.
  */
-export function rankOf({ isPreferred }: Destination, endpoint: DialTarget): number {
+export function rankOf({ isPreferred }: DialDestination, endpoint: DialTarget): number {
   if (isPreferred) return 0;
   if (isTunnel(endpoint)) return 3;
   return familyOf(endpoint.host) === "IPv6" ? 2 : 1;
@@ -151,27 +151,27 @@ const forFullTarget: Backoff = { firstMs: 120_000, maxMs: 300_000 };
  */
 export function retryDelayMs(
   now: Millis,
-  destination: Destination,
+  destination: DialDestination,
   { isUnknown, isReached }: { readonly isUnknown: boolean; readonly isReached: boolean },
   fraction: number,
 ): Millis {
-  if (destination.lastEnd?.code === "cloned-identity") return backoffMs(destination.userErrors, fraction, asTwin);
+  if (destination.lastEnd?.code === "cloned-identity") return dialBackoffMs(destination.userErrors, fraction, asTwin);
   if (destination.refusals > 0)
-    return backoffMs(
+    return dialBackoffMs(
       destination.refusals,
       fraction,
       destination.target !== undefined && isReached ? forFullTarget : forFullPeer,
     );
-  if (destination.userErrors > 0) return backoffMs(destination.userErrors, fraction, afterUserError);
+  if (destination.userErrors > 0) return dialBackoffMs(destination.userErrors, fraction, afterUserError);
   const waitedMs = now - destination.eagerSince;
-  if (!isUnknown && waitedMs < eagerForMs) return backoffMs(destination.failures, fraction, eager);
+  if (!isUnknown && waitedMs < eagerForMs) return dialBackoffMs(destination.failures, fraction, eager);
   const { firstMs, maxMs } = isUnknown ? forUnknownPeer : patient;
   const futileMs = isReached ? Math.min(futileMsMax, waitedMs / 3) : 0;
-  return backoffMs(destination.failures, fraction, { firstMs, maxMs: Math.max(maxMs, futileMs) });
+  return dialBackoffMs(destination.failures, fraction, { firstMs, maxMs: Math.max(maxMs, futileMs) });
 }
 
 /** Whether the destination is in a long back-off that is justified only while other peers provide a route to it. */
-export function restsWhileReached(now: Millis, destination: Destination): boolean {
+export function restsWhileReached(now: Millis, destination: DialDestination): boolean {
   if (destination.state !== "waiting") return false;
   return isPeerFull(destination.lastEnd)
     ? destination.target !== undefined
@@ -183,7 +183,7 @@ export function restsWhileReached(now: Millis, destination: Destination): boolea
  * limits are short, so that a dead address does not delay the next address. Every fourth attempt gets enough time for
  * the slowest link.
  */
-export function dialLimitMs({ failures }: Destination): Millis {
+export function dialLimitMs({ failures }: DialDestination): Millis {
   return failures % 4 === 1 ? 9_000 : 3_000;
 }
 
@@ -193,7 +193,7 @@ const growth = 1.5;
  * Returns the delay after `failures` (1 or more) consecutive failures. It is uniform in [i/2, 3i/2), where the interval
  * i is `firstMs` x 1.5^(failures - 1), but at most `maxMs`.
  */
-export function backoffMs(failures: number, fraction: number, backoff: Backoff): Millis {
+export function dialBackoffMs(failures: number, fraction: number, backoff: Backoff): Millis {
   const interval = Math.min(backoff.maxMs, backoff.firstMs * growth ** Math.max(0, failures - 1));
   return interval * (0.5 + fraction);
 }

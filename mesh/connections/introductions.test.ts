@@ -9,7 +9,7 @@ import { type HostOptions, type ToyHost, ToyWorld } from "../testing/toy-world.t
 import { type Control, decodeControl, encodeControl } from "../wire.ts";
 import { frame } from "./framing.ts";
 import { defaultHandshakeLimits } from "./handshake-limit.ts";
-import { type Role, secretProofOf } from "./secret-proof.ts";
+import { type HandshakeRole, secretProofOf } from "./secret-proof.ts";
 
 const secret = new Uint8Array(32).fill(1);
 const proofOfRefusal = utf8Encode("signed by an admin");
@@ -131,14 +131,16 @@ describe("a dialer", () => {
   });
 
   /** The reason that the dialer shows after a listener sent these messages. */
-  function reasonAfter(messages: (proofOf: (role: Role, exporter?: Uint8Array) => Control) => readonly Control[]) {
+  function reasonAfter(
+    messages: (proofOf: (role: HandshakeRole, exporter?: Uint8Array) => Control) => readonly Control[],
+  ) {
     const world = new ToyWorld(1);
     const other = world.launch({ host: "10.0.0.9" });
     const { mesh } = launch(world, 2, undefined, { targets }).host;
     const [connection, endpoint, ours] = [1, { host: "10.0.0.1", port: 6783 }, new Uint8Array(32).fill(5)];
     mesh.step(world.now, { kind: "dialed", connection, remote: endpoint, local: endpoint });
     mesh.step(world.now, { kind: "secured", connection, channel: { publicKey: keyBytes(other.key), exporter: ours } });
-    const proofOf = (role: Role, exporter: Uint8Array = ours): Control => {
+    const proofOf = (role: HandshakeRole, exporter: Uint8Array = ours): Control => {
       const secrets = [secretProofOf(standInCrypto, secret, exporter, role)];
       return { kind: "proof", versionMin: 1, versionMax: 1, secrets, helloFollows: false };
     };

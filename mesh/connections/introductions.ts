@@ -12,7 +12,7 @@
  */
 import { type Millis, never } from "../../base/time.ts";
 import type { Connection, RemoteIdentity } from "./connection.ts";
-import type { PeerAdmission, Refusal } from "./peer-admission.ts";
+import type { AdmissionRefusal, PeerAdmission } from "./peer-admission.ts";
 
 /** How long a connection waits for an admin to admit its peer. One round-trip time is added. */
 const waitMs = 1_000;
@@ -42,7 +42,7 @@ export function judge(
   now: Millis,
   admission: PeerAdmission,
   connection: Connection,
-  whyRefuse: (connection: Connection) => Refusal | undefined,
+  whyRefuse: (connection: Connection) => AdmissionRefusal | undefined,
 ): boolean {
   // Our hello is sent even before a refusal, so that the peer has the facts to come to the same result.
   if (admission.isWelcome(connection) && !connection.hasSentHello) connection.sendHello(admission.hello());

@@ -2,16 +2,16 @@
 import { describe, expect, it } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
-import { type Identity, identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity, type Identity } from "../../crypto/identity.ts";
 import { standInCrypto } from "../../crypto/testing/stand-in.ts";
-import { type PeerRecord, signRecord } from "../peer-record.ts";
+import { type PeerRecord, signPeerRecord } from "../peer-record.ts";
 import { type ToyHost, ToyWorld } from "../testing/toy-world.ts";
 import { deltasOf } from "../topology.ts";
 import { ConnectionMaker } from "./connection-maker.ts";
 import { failuresBurst, failuresPerSecond } from "./unknown-peer-dials.ts";
 
 const crypto = standInCrypto;
-const invented = Array.from({ length: 40 }, (_, i) => identityOf(crypto, seededRandom(500 + i).bytes(32)));
+const invented = Array.from({ length: 40 }, (_, i) => deriveIdentity(crypto, seededRandom(500 + i).bytes(32)));
 
 function content({ publicKey }: Identity, linkedTo: readonly PeerKey[]) {
   const links = linkedTo.map((peer, i) => ({ peer, remote: `10.9.9.${i + 1}:6783`, outbound: true }));
@@ -22,7 +22,7 @@ function content({ publicKey }: Identity, linkedTo: readonly PeerKey[]) {
 function inventions(): readonly PeerRecord[] {
   const keys = invented.map(({ key }) => key);
   return invented.map((identity) =>
-    signRecord(
+    signPeerRecord(
       crypto,
       identity.seed,
       content(
@@ -70,7 +70,7 @@ describe("peers that nobody is linked to", () => {
 
 describe("dials to peers that never answered", () => {
   it("have a bound in all, become rare for each, and leave those that answer alone", () => {
-    const peers = Array.from({ length: 600 }, (_, i) => identityOf(crypto, seededRandom(2_000 + i).bytes(32)).key);
+    const peers = Array.from({ length: 600 }, (_, i) => deriveIdentity(crypto, seededRandom(2_000 + i).bytes(32)).key);
     const answers = new Set(peers.slice(-5));
     const maker = new ConnectionMaker(
       {

@@ -1,10 +1,13 @@
 /** Valid, forged and expired proofs that another host has our identity. */
 import { expect, test } from "vitest";
-import { type Identity, identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity, type Identity } from "../../crypto/identity.ts";
 import { realCrypto as crypto } from "../../crypto/primitives.ts";
 import { OwnLaunch } from "./launch-proof.ts";
 
-const [ours, theirs] = [1, 2].map((seed) => identityOf(crypto, new Uint8Array(32).fill(seed))) as [Identity, Identity];
+const [ours, theirs] = [1, 2].map((seed) => deriveIdentity(crypto, new Uint8Array(32).fill(seed))) as [
+  Identity,
+  Identity,
+];
 
 function launch(incarnation: number, nonce: number, identity = ours): OwnLaunch {
   const own = {

@@ -28,7 +28,7 @@ import { type HandshakeLimit, HandshakeSlots } from "./handshake-limit.ts";
 import { introduce, judge } from "./introductions.ts";
 import type { OwnLaunch } from "./launch-proof.ts";
 import { NeighbourBudgets } from "./neighbour-budgets.ts";
-import type { PeerAdmission, Refusal } from "./peer-admission.ts";
+import type { AdmissionRefusal, PeerAdmission } from "./peer-admission.ts";
 import { isRollCallCostly, RollCall, rollCallHopsMax, type Suspicion } from "./roll-call.ts";
 
 /** The cap on the estimated round trip. It limits how long a neighbour that reports a false time can make us wait. */
@@ -45,7 +45,7 @@ export interface NeighbourDeps extends Pick<ConnectionDeps, "crypto" | "secrets"
   /** Called when the peer's hello has arrived. */
   introduced(connection: Connection): void;
   /** Why a peer whose hello has arrived may not become a neighbour. */
-  readonly whyRefuse: (connection: Connection) => Refusal | undefined;
+  readonly whyRefuse: (connection: Connection) => AdmissionRefusal | undefined;
   /** Called when the peer has proved its key and the mesh's secret. */
   proved(connection: Connection, peer: PeerKey): void;
   /** Called when a connection becomes active. `restarted` is true if it replaces one to the peer's earlier launch. */

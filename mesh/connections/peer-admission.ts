@@ -16,7 +16,7 @@ type AdmissionDeps = Pick<MeshDeps, "members" | "nameOf">;
 
 const none = new Uint8Array(0);
 
-export interface Refusal extends CloseDetails {
+export interface AdmissionRefusal extends CloseDetails {
   readonly code: RefusalCode;
   /** A message that replaces the default text of the code. */
   readonly message?: string | undefined;
@@ -89,7 +89,7 @@ export class PeerAdmission {
   }
 
   /** Returns why the membership records refuse the peer, with the records that prove it. Undefined for a member. */
-  refusalOfMembers(peer: PeerKey, credentials: Uint8Array = none): Refusal | undefined {
+  refusalOfMembers(peer: PeerKey, credentials: Uint8Array = none): AdmissionRefusal | undefined {
     const { members } = this.#deps;
     if (members.mayConnect(peer)) return undefined;
     // Even valid credentials give `admission-pending`: they must enter our records before the peer becomes a neighbour.
@@ -98,12 +98,12 @@ export class PeerAdmission {
     return { code, message, record: members.refusalProof(peer, credentials) };
   }
 
-  refusalOfEjected(peer: PeerKey): Refusal | undefined {
+  refusalOfEjected(peer: PeerKey): AdmissionRefusal | undefined {
     const refusal = peer === this.#options.identity.key ? undefined : this.refusalOfMembers(peer);
     return refusal?.code === "ejected" ? refusal : undefined;
   }
 
-  whyRefuse(remote: RemoteIdentity, hello: Hello): Refusal | undefined {
+  whyRefuse(remote: RemoteIdentity, hello: Hello): AdmissionRefusal | undefined {
     const { identity, bootNonce } = this.#options;
     if (remote.key === identity.key)
       return { code: bytesEqual(hello.bootNonce, bootNonce) ? "self" : "cloned-identity" };

@@ -6,7 +6,7 @@
 import { type Endpoint, formatEndpoint, parseHostPort } from "../../base/address.ts";
 import type { Millis } from "../../base/time.ts";
 import { alternativesMax } from "../wire.ts";
-import { type Destination, destination, isLiteral } from "./destination.ts";
+import { type DialDestination, destination, isLiteral } from "./destination.ts";
 
 const keptMax = 16;
 const triedForMs = 60_000;
@@ -14,14 +14,14 @@ const triedMax = 256;
 
 export class Referrals {
   readonly #defaultPort: number;
-  readonly #destinations = new Map<string, Destination>();
+  readonly #destinations = new Map<string, DialDestination>();
   readonly #triedAt = new Map<string, Millis>();
 
   constructor(defaultPort: number) {
     this.#defaultPort = defaultPort;
   }
 
-  get destinations(): Iterable<Destination> {
+  get destinations(): Iterable<DialDestination> {
     return this.#destinations.values();
   }
 
@@ -38,7 +38,7 @@ export class Referrals {
     }
   }
 
-  forget(tried: Destination): void {
+  forget(tried: DialDestination): void {
     for (const [key, known] of this.#destinations) if (known === tried) this.#destinations.delete(key);
   }
 
@@ -49,7 +49,7 @@ export class Referrals {
   }
 }
 
-function destinationAt(now: Millis, endpoint: Endpoint): Destination {
+function destinationAt(now: Millis, endpoint: Endpoint): DialDestination {
   const added = destination(now, undefined, undefined, now);
   added.candidates = [endpoint];
   return added;

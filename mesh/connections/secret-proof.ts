@@ -6,8 +6,13 @@ import { utf8Encode } from "../../base/bytes.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import { secretProofBytes } from "../wire.ts";
 
-export type Role = "dialer" | "listener";
+export type HandshakeRole = "dialer" | "listener";
 
-export function secretProofOf(crypto: Crypto, secret: Uint8Array, exporter: Uint8Array, role: Role): Uint8Array {
+export function secretProofOf(
+  crypto: Crypto,
+  secret: Uint8Array,
+  exporter: Uint8Array,
+  role: HandshakeRole,
+): Uint8Array {
   return crypto.hkdf(secret, exporter, utf8Encode(`weave control 1, proof of the ${role}`), secretProofBytes);
 }

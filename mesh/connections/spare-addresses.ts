@@ -7,7 +7,7 @@
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Millis, never } from "../../base/time.ts";
 import type { SpareAddress } from "../mesh-types.ts";
-import { type Destination, destination } from "./destination.ts";
+import { type DialDestination, destination } from "./destination.ts";
 
 /** The most spare addresses tried at once. It leaves most dials and resolver threads to the user's own targets. */
 const attemptsMax = 2;
@@ -17,13 +17,13 @@ const checkEveryMs = 2_000;
 const nextCheckAt = (now: Millis) => (Math.floor(now / checkEveryMs) + 1) * checkEveryMs;
 
 export class SpareAddresses {
-  #rows = new Map<string, SpareAddress & { readonly at: Destination }>();
+  #rows = new Map<string, SpareAddress & { readonly at: DialDestination }>();
 
-  get destinations(): readonly Destination[] {
+  get destinations(): readonly DialDestination[] {
     return Array.from(this.#rows.values(), ({ at }) => at);
   }
 
-  get(target: string): Destination | undefined {
+  get(target: string): DialDestination | undefined {
     return this.#rows.get(target)?.at;
   }
 
@@ -42,7 +42,7 @@ export class SpareAddresses {
    * Returns the destinations to work on now, and postpones the others. Those that waited longest come first.
    * While this host has a neighbour, its own former addresses wait for `lostAllNeighbours`.
    */
-  due(now: Millis, hasNeighbour: boolean, isNeeded: (address: SpareAddress) => boolean): readonly Destination[] {
+  due(now: Millis, hasNeighbour: boolean, isNeeded: (address: SpareAddress) => boolean): readonly DialDestination[] {
     const rows = [...this.#rows.values()].sort((a, b) => a.at.lastEndAt - b.at.lastEndAt);
     let attempts = rows.filter(({ at }) => at.state === "dialing" || at.state === "resolving").length;
     return rows.flatMap(({ at, ...address }) => {

@@ -5,7 +5,7 @@
  * until that host is lost.
  */
 import type { PeerKey } from "../../base/host-id.ts";
-import type { Destination } from "./destination.ts";
+import type { DialDestination } from "./destination.ts";
 
 /**
  * The number of failures after which a redundant target is suspended.
@@ -19,7 +19,7 @@ export class TokenTargets {
   /** The targets whose host was ejected, also those that the user named. */
   readonly ejected = new Set<string>();
   /** For each target, the number of consecutive failures while its host was reached at another address. */
-  readonly #failures = new WeakMap<Destination, number>();
+  readonly #failures = new WeakMap<DialDestination, number>();
   readonly #isReached: (host: PeerKey) => boolean;
   readonly #hasNeighbour: () => boolean;
   readonly #self: PeerKey;
@@ -42,7 +42,7 @@ export class TokenTargets {
    * belongs to is reached at another address. If that host is unknown, it is enough to reach any host of the token. If
    * it is unknown and one of the token's hosts was ejected, such as a replaced server, any neighbour is enough.
    */
-  isRedundant({ target, peer }: Destination): boolean {
+  isRedundant({ target, peer }: DialDestination): boolean {
     const isOther = (host: PeerKey | undefined): host is PeerKey => host !== undefined && host !== this.#self;
     if (target === undefined || isOther(peer) || !this.hosts.has(target)) return false;
     const known = this.hosts.get(target);
@@ -51,12 +51,12 @@ export class TokenTargets {
     return [...this.hosts.values()].filter(isOther).some(this.#isReached);
   }
 
-  failed(destination: Destination): void {
+  failed(destination: DialDestination): void {
     if (this.isRedundant(destination)) this.#failures.set(destination, (this.#failures.get(destination) ?? 0) + 1);
   }
 
   /** Whether the target is suspended, because it keeps failing while its host is reached at another address. */
-  rests(destination: Destination): boolean {
+  rests(destination: DialDestination): boolean {
     if (!this.isRedundant(destination)) this.#failures.delete(destination);
     return (this.#failures.get(destination) ?? 0) >= failuresMax;
   }

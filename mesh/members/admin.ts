@@ -14,7 +14,14 @@ import { isHostName } from "./host-name.ts";
 import { invitationKeys, isInvited } from "./invitation.ts";
 import { isJoinTimeOf, isRecent } from "./join-time.ts";
 import type { MemberRecords } from "./member-records.ts";
-import { type AdminRequest, done, doneWith, type MembersReply, type NamedPeer, refused } from "./members-types.ts";
+import {
+  type AdminRequest,
+  changeDone,
+  changeRefused,
+  doneWith,
+  type MembersReply,
+  type NamedPeer,
+} from "./members-types.ts";
 import type { Membership, OpenInvitation } from "./membership.ts";
 import { isNoticeOf, type Notice } from "./notice.ts";
 import {
@@ -33,8 +40,8 @@ import {
   type InvitationsStatement,
   invitationsMax,
   isDeferred,
-  keyOf,
-  type Statement,
+  type MemberStatement,
+  statementKey,
   statementsMax,
 } from "./statement.ts";
 import {
@@ -67,7 +74,7 @@ export interface AdminContext {
   /** The current Unix time, in seconds. */
   readonly seconds: number;
   /** Signs the statements, and adds all of them or none. */
-  write(signer: Identity, statements: readonly Statement[]): void;
+  write(signer: Identity, statements: readonly MemberStatement[]): void;
 }
 
 export class Admin {
@@ -109,10 +116,10 @@ export class Admin {
     const text = `this host is not an admin: run the command on ${names.join(" or ") || "an admin"}`;
     const hasAdmin = this.#membership.presentAdmins(this.#context.present).length > 0;
     // An ejected host reaches no admin either, but it must not get the advice below to become an admin.
-    if (hasAdmin || !this.#membership.isMember(this.#self)) return refused("NOT_AN_ADMIN", text);
+    if (hasAdmin || !this.#membership.isMember(this.#self)) return changeRefused("NOT_AN_ADMIN", text);
     // To eject a lost admin, the user only needs to dismiss it first, because the dismissal makes this host an admin.
     if (request.kind === "eject" && this.#membership.isAdmin(request.peer)) return mustBeDismissed(request);
-    return refused(
+    return changeRefused(
       "NOT_AN_ADMIN",
       `${text}. No admin is reachable now. To make this host an admin, run weave admin add, which needs the recovery phrase`,
     );
@@ -324,25 +331,25 @@ export class Admin {
       statement.open.length > invitationsMax ||
       encodeStatement({ ...statement, cancelled: [] }).length > contentBytesMax / 2
     )
-      return refused(
+      return changeRefused(
         "ADMIN_FULL",
         `${statement.open.length - 1} invitations are open: cancel some with weave invite rm ID`,
       );
     this.#sign([statement]);
-    return done;
+    return changeDone;
   }
 
   #cancel(key: PeerKey): MembersReply {
     const invitation = this.#membership.invitations().find((open) => open.key === key);
-    if (!invitation) return refused("INVITATION_UNKNOWN", "no such invitation is open");
+    if (!invitation) return changeRefused("INVITATION_UNKNOWN", "no such invitation is open");
     const statement = this.#invitationsWith(without(key), invitation.issuer === this.#self ? [] : [invitation]);
     if (statement.cancelled.length > invitationsMax)
-      return refused(
+      return changeRefused(
         "ADMIN_FULL",
         "this admin cannot cancel more invitations: run the command on the admin that issued the invitation",
       );
     this.#sign([statement]);
-    return done;
+    return changeDone;
   }
 
   /** Ends those of the invitations that this admin has issued. */
@@ -353,21 +360,21 @@ export class Admin {
 
   #admitNode({ peer, name, cluster }: Extract<AdminRequest, { readonly kind: "admit-node" }>): MembersReply {
     if (peer !== this.#self && !mayBecomeNode(this.#membership, peer, cluster))
-      return nodeKeyRefusal(this.#membership, { peer, name }, cluster) ?? done;
+      return nodeKeyRefusal(this.#membership, { peer, name }, cluster) ?? changeDone;
     if (this.#membership.shortIds.isTaken(peer))
-      return refused(
+      return changeRefused(
         "API_REQUEST_INVALID",
         `cannot admit ${name}: another host has its short id. Give the node a new key`,
       );
     if (this.#isFull()) return full;
     const before = this.#statementOf({ peer, name: this.#membership.freeNameFor(peer, name, cluster) });
     this.#sign([{ ...before, terms: { ...before.terms, cluster } }]);
-    return done;
+    return changeDone;
   }
 
   #admit({ peer, name, isNewKey = false }: Extract<AdminRequest, { readonly kind: "admit" }>): MembersReply {
     const host = { peer, name };
-    if (this.#membership.isMember(host.peer)) return done;
+    if (this.#membership.isMember(host.peer)) return changeDone;
     // A host whose terms of membership are unknown is refused, because its token may have confined it to some networks.
     // In a mesh with a password, no host has terms.
     const mayHaveTerms = !isNewKey && this.#context.password === undefined;
@@ -379,23 +386,23 @@ export class Admin {
     const isKnown = this.#membership.wasMember(host.peer);
     this.#sign([isKnown ? renamed(statement, this.#membership.freeNameFor(host.peer, statement.name)) : statement]);
     const ejection = this.#membership.standingOf(host.peer).proof.at(-1);
-    if (!ejection || this.#membership.isMember(host.peer)) return done;
+    if (!ejection || this.#membership.isMember(host.peer)) return changeDone;
     const admin = this.#membership.nameOf(ejection.author);
-    return refused("EJECTED_BY_ANOTHER", `the admin ${admin} ejected ${host.name}: run the command there too`);
+    return changeRefused("EJECTED_BY_ANOTHER", `the admin ${admin} ejected ${host.name}: run the command there too`);
   }
 
   #rename({ peer, name }: NamedPeer): MembersReply {
     const naming = this.#membership.namingOf(peer);
     if (!this.#membership.isMember(peer))
-      return refused("PEER_UNKNOWN", `cannot rename ${naming.name || "this host"}: it is not a member`);
+      return changeRefused("PEER_UNKNOWN", `cannot rename ${naming.name || "this host"}: it is not a member`);
     if (!isHostName(name))
-      return refused(
+      return changeRefused(
         "API_REQUEST_INVALID",
         `${JSON.stringify(name)} is not a valid name. Use 1 to 63 letters, digits, - _ . and begin and end with a letter or digit`,
       );
     if (this.#membership.freeNameFor(peer, name) !== name)
-      return refused("HOST_NAME_TAKEN", `another host is called ${name}. Rename or remove it first`);
-    if (naming.name === name) return done;
+      return changeRefused("HOST_NAME_TAKEN", `another host is called ${name}. Rename or remove it first`);
+    if (naming.name === name) return changeDone;
     // The rename copies this admin's existing statement about the host. That statement may be an ejection, which has no
     // effect while the host is an admin. The rename must not turn it into an admission.
     const own = this.#membership.statementsAbout(peer).find(({ statement }) => statement.author === this.#self);
@@ -403,21 +410,22 @@ export class Admin {
     const before = own?.statement.value ?? this.#statementOf({ peer, name });
     const basis = before.ejected || before.left ? undefined : this.#membership.basisFor(peer, this.#self);
     this.#sign([renamed({ ...before, ...naming, basis }, name)]);
-    return done;
+    return changeDone;
   }
 
   #confine({ peer, name, networks }: Extract<AdminRequest, { readonly kind: "confine" }>): MembersReply {
-    if (!this.#membership.isMember(peer)) return refused("PEER_UNKNOWN", `cannot confine ${name}: it is not a member`);
+    if (!this.#membership.isMember(peer))
+      return changeRefused("PEER_UNKNOWN", `cannot confine ${name}: it is not a member`);
     if (this.#membership.isAdmin(peer))
       return networks === undefined
-        ? done
-        : refused(
+        ? changeDone
+        : changeRefused(
             "HOST_IS_ADMIN",
             `cannot confine ${name}: it is an admin. Run weave admin rotate on another host first, or weave admin rm ${name} if ${name} never had the recovery phrase`,
           );
     // A repeated request must not raise the revision of the terms. The higher revision wins when a partition heals, so
     // the repetition would override another admin's change.
-    if (areSameNetworks(this.#membership.originOf(peer).terms.networks, networks)) return done;
+    if (areSameNetworks(this.#membership.originOf(peer).terms.networks, networks)) return changeDone;
     const statements = this.#membership.statementsAbout(peer);
     if (this.#isFull() && !statements.some(({ statement }) => statement.author === this.#self)) return full;
     const before = this.#statementOf({ peer, name });
@@ -427,22 +435,22 @@ export class Admin {
     this.#sign([{ ...before, terms, basis, revision: Math.min(before.revision + 1, changesMax) }]);
     // Check that the new terms took effect. Another admin's terms still apply only if the revision could not rise,
     // because it is at its maximum. The thief of an admin's key may have set it so.
-    if (this.#membership.originOf(peer).terms.networks?.length === networks?.length) return done;
-    return refused("ADMIN_FULL", `another admin still confines ${name}: run the command on the other admins too`);
+    if (this.#membership.originOf(peer).terms.networks?.length === networks?.length) return changeDone;
+    return changeRefused("ADMIN_FULL", `another admin still confines ${name}: run the command on the other admins too`);
   }
 
   #eject(host: Extract<AdminRequest, { readonly kind: "eject" }>): MembersReply {
     // Ejecting a cluster's node never cancels the invitation, because the cluster's other nodes depend on it.
     const keepsToken = host.keepsToken === true || this.#membership.standingOf(host.peer).terms.cluster !== undefined;
     if (host.peer === this.#self)
-      return refused("HOST_IS_SELF", "an admin cannot eject itself: run the command on another admin");
+      return changeRefused("HOST_IS_SELF", "an admin cannot eject itself: run the command on another admin");
     if (this.#membership.isAdmin(host.peer)) return mustBeDismissed(host);
     const ejection = this.#ejectionOf(host, host.releaseSeconds, keepsToken);
     if (!this.#hasRoomFor([ejection])) return noRoomToEject;
-    let cancelled = done;
+    let cancelled = changeDone;
     // Cancel the invitation before the ejection: after a crash in between, the host must not rejoin under a new key.
     for (const { statement } of keepsToken ? [] : this.#membership.statementsAbout(host.peer)) {
-      const reply = statement.value.invitation ? this.#cancel(statement.value.invitation) : done;
+      const reply = statement.value.invitation ? this.#cancel(statement.value.invitation) : changeDone;
       if (!reply.ok && reply.code === "ADMIN_FULL") cancelled = reply;
     }
     const own = this.#membership.statementsAbout(host.peer).find(({ statement }) => statement.author === this.#self)
@@ -456,8 +464,8 @@ export class Admin {
     )
       this.#sign([hasForgettableTerms(ejection) ? { ...ejection, pinned: true } : ejection]);
     return cancelled.ok
-      ? done
-      : refused(cancelled.code, `${host.name} is ejected, but its token is still valid: ${cancelled.message}`);
+      ? changeDone
+      : changeRefused(cancelled.code, `${host.name} is ejected, but its token is still valid: ${cancelled.message}`);
   }
 
   /** Returns a new admission of the host, which repeats the name and the terms that the host had. */
@@ -474,25 +482,25 @@ export class Admin {
   #recover(recoveryKey: Identity | undefined, dismiss: readonly PeerKey[]): MembersReply {
     const { mesh, present, seconds } = this.#context;
     if (recoveryKey?.key !== mesh.recoveryKey)
-      return refused("RECOVERY_PHRASE_WRONG", "this recovery phrase was replaced, or belongs to another mesh");
+      return changeRefused("RECOVERY_PHRASE_WRONG", "this recovery phrase was replaced, or belongs to another mesh");
     if (this.#membership.wasAdmin(this.#self) && this.#membership.standingOf(this.#self).state === "ejected")
-      return refused(
+      return changeRefused(
         "NOT_AN_ADMIN",
         "this admin was ejected, so its key may be stolen: run weave reset and join again first",
       );
     if (dismiss.includes(this.#self))
-      return refused("HOST_IS_SELF", "a host cannot dismiss itself: run the command on another host");
+      return changeRefused("HOST_IS_SELF", "a host cannot dismiss itself: run the command on another host");
     if (!this.#hasPlace) return noPlace;
     const stranger = dismiss.find((peer) => !this.#membership.wasAdmin(peer));
     if (stranger)
-      return refused("NOT_AN_ADMIN", `cannot dismiss ${this.#membership.nameOf(stranger)}: it is not an admin`);
+      return changeRefused("NOT_AN_ADMIN", `cannot dismiss ${this.#membership.nameOf(stranger)}: it is not an admin`);
     const wasDismissed = this.#membership.dismissals().has(this.#self);
     this.#context.write(recoveryKey, [this.#ownAppointment()]);
     // The dismissal deleted this host's invitations and floor, so older lists and admissions could now be replayed.
     if (wasDismissed)
       this.#sign([this.#invitationsWith(() => []), { kind: "floor", below: 1_000 * seconds, kept: new Set() }]);
     const dismissed = new Set(dismiss.filter((peer) => this.#membership.isAdmin(peer)));
-    if (dismissed.size === 0) return done;
+    if (dismissed.size === 0) return changeDone;
     const succession = { self: this.#self, dismissed, present, seconds };
     const omitted = this.#inherit(this.#membership, successionOf(this.#membership, succession), succession);
     const cancelled = this.#membership.cancelledOfOthers(dismissed);
@@ -517,7 +525,7 @@ export class Admin {
     return this.#context.mesh.records.usage(this.#self).records >= admissionsMax;
   }
 
-  #ownAppointment(known = this.#membership): Statement {
+  #ownAppointment(known = this.#membership): MemberStatement {
     const name = known.nameOf(this.#self) || this.#context.name;
     return appointmentOf(
       this.#self,
@@ -533,16 +541,16 @@ export class Admin {
   }
 
   /** Whether this admin can sign the statements without displacing its oldest ones, which may be admissions. */
-  #hasRoomFor(statements: readonly Statement[]): boolean {
+  #hasRoomFor(statements: readonly MemberStatement[]): boolean {
     const { records } = this.#context.mesh;
     const added = statements.filter(
-      (statement) => statement.kind === "host" && records.at(keyOf(this.#self, statement)).length === 0,
+      (statement) => statement.kind === "host" && records.at(statementKey(this.#self, statement)).length === 0,
     );
     // The last record stays free for this admin's invitations.
     return added.length === 0 || records.usage(this.#self).records + added.length < statementsMax;
   }
 
-  #sign(statements: readonly Statement[]): void {
+  #sign(statements: readonly MemberStatement[]): void {
     // Only automatic ejections and departures get this far without room. Their hosts stay listed, and
     // `weave host rm` then reports the limit.
     if (!this.#hasRoomFor(statements)) return;
@@ -551,19 +559,19 @@ export class Admin {
   }
 }
 
-const noPlace = refused(
+const noPlace = changeRefused(
   "ADMIN_FULL",
   `the mesh has had ${adminsMax} admins, which is its limit: run the command on one of them`,
 );
-const tooManyNetworks = refused(
+const tooManyNetworks = changeRefused(
   "API_REQUEST_INVALID",
   "a host's record has no room for so many networks: name fewer, or allow all",
 );
-const full = refused(
+const full = changeRefused(
   "ADMIN_FULL",
   `this admin has admitted ${admissionsMax} hosts, which is its limit: make another host an admin with weave admin add`,
 );
-const noRoomToEject = refused(
+const noRoomToEject = changeRefused(
   "ADMIN_FULL",
   `this admin has reached its limit of ${statementsMax} records: run the command on another admin, or make one with weave admin add`,
 );
@@ -590,12 +598,12 @@ function without(key: PeerKey): InvitationsChange {
 }
 
 function mustBeDismissed({ name }: NamedPeer): MembersReply {
-  return refused("HOST_IS_ADMIN", `${name} is an admin: dismiss it first with weave admin rm HOST`);
+  return changeRefused("HOST_IS_ADMIN", `${name} is an admin: dismiss it first with weave admin rm HOST`);
 }
 
 function admissionUnknown({ name }: NamedPeer): MembersReply {
   const host = name || "the host";
-  return refused(
+  return changeRefused(
     "ADMISSION_UNKNOWN",
     `cannot admit ${host} again: this admin has not received its admission, and so does not know which networks it may use. Repeat the command when this admin is connected to the other hosts. If that does not help, run weave reset on ${host}, and join with a new token`,
   );

@@ -6,7 +6,7 @@
 import type { PeerKey } from "../../base/host-id.ts";
 import { formerMemberRemedy } from "../../base/remedies.ts";
 import { decidingAdmin } from "./deciding-admin.ts";
-import { type MembersReply, type NamedPeer, refused } from "./members-types.ts";
+import { changeRefused, type MembersReply, type NamedPeer } from "./members-types.ts";
 import type { Membership } from "./membership.ts";
 
 /** The name of a cluster that founds its mesh. */
@@ -20,11 +20,14 @@ export function clusterNameRefusal(membership: Membership, cluster: string, seco
   const isNode = ({ value }: { readonly value: NamedPeer }) =>
     membership.standingOf(value.peer).terms.cluster === cluster;
   if (cluster === foundingCluster && membership.admins().some(isNode))
-    return refused("CLUSTER_NAME_TAKEN", `the cluster ${cluster} founded this mesh. Give another cluster another name`);
+    return changeRefused(
+      "CLUSTER_NAME_TAKEN",
+      `the cluster ${cluster} founded this mesh. Give another cluster another name`,
+    );
   const open = membership.invitations().find(({ terms, expires }) => terms.cluster === cluster && expires > seconds);
   return (
     open &&
-    refused(
+    changeRefused(
       "CLUSTER_NAME_TAKEN",
       `the cluster ${cluster} has an invitation. Give another cluster another name. To replace the token of ${cluster}, run weave invite --cluster ${cluster} --replace`,
     )
@@ -40,15 +43,15 @@ export function adminForCluster(
 ): PeerKey | MembersReply {
   const open = membership.invitations().find(({ key }) => key === invitation);
   if (open?.terms.cluster === undefined)
-    return refused("INVITATION_UNKNOWN", "the cluster's invitation was cancelled, or its admin was dismissed");
+    return changeRefused("INVITATION_UNKNOWN", "the cluster's invitation was cancelled, or its admin was dismissed");
   if (!ejects && !membership.invitation(invitation))
-    return refused(
+    return changeRefused(
       "ADMIN_FULL",
       `the cluster's invitation admits no more nodes. On an admin, run weave invite --cluster ${open.terms.cluster} --replace`,
     );
   const admin = ejects ? open.issuer : decidingAdmin(open, reachableAdmins);
   if (reachableAdmins.includes(admin)) return admin;
-  return refused(
+  return changeRefused(
     "ADMIN_UNREACHABLE",
     `the admin ${membership.nameOf(admin)} ${ejects ? "ejects" : "admits"} this cluster's nodes, and is not reachable`,
   );
@@ -67,7 +70,7 @@ export function mayBecomeNode(membership: Membership, peer: PeerKey, cluster: st
 /** Returns the refusal of a request to admit a node, if the key is not a member and `cluster` may not admit it. */
 export function nodeKeyRefusal(membership: Membership, node: NamedPeer, cluster: string): MembersReply | undefined {
   if (membership.isMember(node.peer) || mayBecomeNode(membership, node.peer, cluster)) return undefined;
-  return refused(
+  return changeRefused(
     "NODE_KEY_REFUSED",
     membership.standingOf(node.peer).state === "ejected"
       ? `the key of ${node.name} was ejected. If the node does not return with a new key by itself, run weave status there`

@@ -8,7 +8,7 @@ import { keyBytes, type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { isPrintable } from "../../base/printable.ts";
 import type { JoinTime } from "./join-time.ts";
 import type { Notice } from "./notice.ts";
-import { hostNameBytesMax } from "./statement.ts";
+import { statedNameBytesMax } from "./statement.ts";
 
 export interface ShownInvitation {
   readonly invitation: PeerKey;
@@ -78,7 +78,7 @@ export function decodeAdmissionRequest(bytes: Uint8Array): AdmissionRequest | un
   if (!decoded.ok) return undefined;
   const { key, name, invitation, signature, ejects, notice, time } = decoded.value;
   const shown = shownIn(invitation, signature);
-  if (shown === undefined || key.length !== 32 || !isPrintable(name, hostNameBytesMax)) return undefined;
+  if (shown === undefined || key.length !== 32 || !isPrintable(name, statedNameBytesMax)) return undefined;
   return { peer: peerKeyOf(key), name, ...shown, ...(ejects && { ejects }), ...noticeIn(notice), ...timeIn(time) };
 }
 

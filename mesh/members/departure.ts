@@ -18,7 +18,7 @@ const repeatLeavingMs: Millis = 250;
 const repeatReturnMs: Millis = 2_000;
 const none = new Uint8Array(0);
 
-export class Departure {
+export class MemberDeparture {
   readonly #self: PeerKey;
   /** The token's signature over this host's key. Undefined if this host is not ephemeral. */
   invitation: ShownInvitation | undefined;

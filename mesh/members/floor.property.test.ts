@@ -3,15 +3,15 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { keyBytes, peerKeyOf } from "../../base/host-id.ts";
 import { seededRandom, shuffled } from "../../base/random.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { encodeRecords, signRecord } from "../../gossip/signed-record.ts";
 import { MemberRecords } from "./member-records.ts";
-import { admissionOf, appointmentOf, encodeStatement, membersKindName, type Statement } from "./statement.ts";
+import { admissionOf, appointmentOf, encodeStatement, type MemberStatement, membersKindName } from "./statement.ts";
 import { noTerms } from "./terms.ts";
 import { recoveryKey } from "./testing/host.ts";
 
-const admin = identityOf(crypto, new Uint8Array(32).fill(1));
+const admin = deriveIdentity(crypto, new Uint8Array(32).fill(1));
 const versions = [1, 2, 3, 4, 5, 6];
 const hostOf = (version: number) => peerKeyOf(new Uint8Array(32).fill(version));
 const isEphemeral = (version: number) => version !== 3;
@@ -19,7 +19,7 @@ const floor = fc
   .record({ below: fc.nat(7), kept: fc.subarray(versions) })
   .map(({ below, kept }) => ({ kind: "floor", below, kept: new Set(kept) }) as const);
 
-function signed(statement: Statement, version: number) {
+function signed(statement: MemberStatement, version: number) {
   const domain = { kind: membersKindName, context: keyBytes(recoveryKey.key) };
   return encodeRecords([signRecord(crypto, admin, domain, { epoch: 0, version, content: encodeStatement(statement) })]);
 }

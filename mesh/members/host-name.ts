@@ -1,6 +1,6 @@
 /** The rules for the name of a host, which is signed with its admission (mesh/members/README.md#host-names). */
 import { isLabelValue } from "../../base/labels.ts";
-import { hostNameBytesMax } from "./statement.ts";
+import { statedNameBytesMax } from "./statement.ts";
 
 /**
  * Whether the text has 1 to 63 letters, digits, `-`, `_` or `.`, with a letter or digit at each end. That is the syntax
@@ -15,7 +15,7 @@ export function asHostName(text: string): string {
   return (
     text
       .replace(/[^\w.-]/g, "-")
-      .slice(0, hostNameBytesMax)
+      .slice(0, statedNameBytesMax)
       .replace(/^[_.-]+|[_.-]+$/g, "") || "host"
   );
 }
@@ -29,7 +29,7 @@ export function freeName(wanted: string, isTaken: (lowerCase: string) => boolean
   let name = base;
   for (let number = 2; isTaken(name.toLowerCase()); number++) {
     const suffix = `-${number}`;
-    name = base.slice(0, hostNameBytesMax - suffix.length) + suffix;
+    name = base.slice(0, statedNameBytesMax - suffix.length) + suffix;
   }
   return name;
 }

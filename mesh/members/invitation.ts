@@ -11,11 +11,11 @@ import { keyBytes, type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { isPrintable } from "../../base/printable.ts";
 import { encodeAs } from "../../base/wire-fields.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
-import { type Identity, identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity, type Identity } from "../../crypto/identity.ts";
 import type { AdmissionRequest } from "./credentials.ts";
 import { isClusterName } from "./terms.ts";
 
-export interface Token {
+export interface InvitationToken {
   /** The public half of the mesh's recovery key, by which the new host recognizes members. */
   readonly recoveryKey: PeerKey;
   /** 16 random bytes. If it is empty, the token only names the mesh, and the host waits for an admin to admit it. */
@@ -36,13 +36,13 @@ export const tokenPrefix = "weave-";
 const textLengthMax = 2_048;
 const signedFor = { admission: utf8Encode("weave invitation\0"), ejection: utf8Encode("weave node ejection\0") };
 
-export function formatToken({ recoveryKey, range, ...others }: Token): string {
+export function formatToken({ recoveryKey, range, ...others }: InvitationToken): string {
   const bytes = encodeAs(wire.Token, { ...others, ...range, recoveryKey: keyBytes(recoveryKey) });
   return tokenPrefix + base64urlnopad.encode(bytes);
 }
 
 /** Returns undefined if the text is not a valid token. */
-export function parseToken(text: string): Token | undefined {
+export function parseToken(text: string): InvitationToken | undefined {
   const trimmed = text.trim();
   if (!trimmed.startsWith(tokenPrefix) || trimmed.length > textLengthMax) return undefined;
   const decoded = decodeSafely(utf8Encode(trimmed.slice(tokenPrefix.length)), (encoded) =>
@@ -62,12 +62,12 @@ export function parseToken(text: string): Token | undefined {
 
 /** Derives the key pair of an invitation from its token's secret. */
 export function invitationKeys(crypto: Crypto, secret: Uint8Array): Identity {
-  return identityOf(crypto, crypto.sha256(utf8Encode("weave invitation key\0"), secret));
+  return deriveIdentity(crypto, crypto.sha256(utf8Encode("weave invitation key\0"), secret));
 }
 
 export function signInvitation(
   crypto: Crypto,
-  { recoveryKey, secret }: Pick<Token, "recoveryKey" | "secret">,
+  { recoveryKey, secret }: Pick<InvitationToken, "recoveryKey" | "secret">,
   host: PeerKey,
   ejects = false,
 ): Uint8Array {

@@ -16,7 +16,7 @@ import { type Millis, never } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { Identity } from "../../crypto/identity.ts";
 import type { DecodeCache } from "../../gossip/decode-cache.ts";
-import { Changes } from "../../gossip/record-changes.ts";
+import { RecordChangeLog } from "../../gossip/record-changes.ts";
 import { type RecordChanges, RecordSet } from "../../gossip/record-set.ts";
 import {
   authorOf,
@@ -36,10 +36,10 @@ import {
   encodeStatement,
   type Invitation,
   isDismissal,
-  keyOf,
+  type MemberStatement,
   membersKind,
   membersKindName,
-  type Statement,
+  statementKey,
 } from "./statement.ts";
 
 export interface MembersDeps {
@@ -97,7 +97,7 @@ export function handshakeSecretOf(crypto: Crypto, recoveryKey: PeerKey): Uint8Ar
 
 export class MemberRecords {
   readonly recoveryKey: PeerKey;
-  readonly records: RecordSet<Statement>;
+  readonly records: RecordSet<MemberStatement>;
   readonly membership: Membership;
   readonly #crypto: Crypto;
   /** The highest version that each author used. */
@@ -124,7 +124,7 @@ export class MemberRecords {
 
   /** Returns the writes that delete the records of `before` from the store, and store these records in their place. */
   writesReplacing(before: MemberRecords | undefined): readonly DurableWrite[] {
-    const changes = new Changes(membersKindName);
+    const changes = new RecordChangeLog(membersKindName);
     for (const record of before?.records.records() ?? []) changes.remove(record);
     for (const record of this.records.records()) changes.add(record);
     return [
@@ -135,7 +135,7 @@ export class MemberRecords {
     ];
   }
 
-  merge(now: Millis, payload: Uint8Array): RecordChanges<Statement> {
+  merge(now: Millis, payload: Uint8Array): RecordChanges<MemberStatement> {
     const received = decodeRecords(payload) ?? [];
     const entering = received.filter((bytes) => !this.#isDelayed(now, bytes));
     return this.#merge(
@@ -151,14 +151,14 @@ export class MemberRecords {
   }
 
   /** Adds the dismissals that have waited long enough. */
-  wake(now: Millis): RecordChanges<Statement> {
+  wake(now: Millis): RecordChanges<MemberStatement> {
     const due = [...this.#dismissals].filter(([, { entersAt }]) => entersAt <= now);
     for (const [peer] of due) this.#dismissals.delete(peer);
     return this.#merge(encodeRecords(due.map(([, { record }]) => record)));
   }
 
   /** Signs statements and adds them. */
-  write(unixMs: number, signer: Identity, statements: readonly Statement[]): RecordChanges<Statement> {
+  write(unixMs: number, signer: Identity, statements: readonly MemberStatement[]): RecordChanges<MemberStatement> {
     const domain = { kind: membersKindName, context: keyBytes(this.recoveryKey) };
     const first = Math.max(Math.floor(unixMs), (this.#versions.get(signer.key) ?? 0) + 1);
     const records = statements.map((statement, i) =>
@@ -188,7 +188,7 @@ export class MemberRecords {
       const record = openRecord(this.#crypto, bytes);
       const statement = record && decodeStatement(record.content);
       if (!record || !statement?.ok || this.#floorOver(record, statement.value)) return false;
-      const [known] = this.records.at(keyOf(record.author, statement.value, record.version));
+      const [known] = this.records.at(statementKey(record.author, statement.value, record.version));
       return known === undefined || known.version < record.version;
     });
   }
@@ -204,7 +204,7 @@ export class MemberRecords {
     return undefined;
   }
 
-  #floorOver({ author, version }: Envelope, statement: Statement): MemberRecord | undefined {
+  #floorOver({ author, version }: Envelope, statement: MemberStatement): MemberRecord | undefined {
     return floorsOf(this.records, author).find(({ value }) => isForgettable(statement) && voids(value, version));
   }
 
@@ -217,7 +217,7 @@ export class MemberRecords {
     return ids.length > 0 ? this.#crypto.sha256(utf8Encode(ids.join())) : undefined;
   }
 
-  #merge(payload: Uint8Array): RecordChanges<Statement> {
+  #merge(payload: Uint8Array): RecordChanges<MemberStatement> {
     const changes = this.#dropDismissed(this.records.merge(payload));
     this.membership.update(changes.added, changes.removed);
     for (const record of changes.added) this.#noteVersion(record);
@@ -225,9 +225,9 @@ export class MemberRecords {
   }
 
   /** Deletes the statements of admins that `merged` dismisses. Returns the net changes, to be stored in one write. */
-  #dropDismissed(merged: RecordChanges<Statement>): RecordChanges<Statement> {
+  #dropDismissed(merged: RecordChanges<MemberStatement>): RecordChanges<MemberStatement> {
     if (!merged.added.some(({ value }) => isDismissal(value))) return merged;
-    const net = new Changes<MemberRecord>(membersKindName);
+    const net = new RecordChangeLog<MemberRecord>(membersKindName);
     for (const { added, removed } of [merged, this.records.reviewAuthors()]) {
       for (const record of removed) net.remove(record);
       for (const record of added) net.add(record);

@@ -4,7 +4,7 @@ import type { HostId, PeerKey } from "../../base/host-id.ts";
 import type { EventOutput, PersistOutput, Wake } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Identity } from "../../crypto/identity.ts";
-import type { Token } from "./invitation.ts";
+import type { InvitationToken } from "./invitation.ts";
 import type { OpenInvitation } from "./membership.ts";
 import type { Terms } from "./terms.ts";
 
@@ -15,7 +15,7 @@ export interface MembersOptions {
   /** Founds a mesh with this recovery key, unless this host is in a mesh already. */
   readonly found?: Identity | undefined;
   /** Joins the mesh of the token, unless this host is a member of a mesh already. */
-  readonly join?: Token | undefined;
+  readonly join?: InvitationToken | undefined;
   /** The recovery key derived from the password. The host admits itself with it, and leaves a mesh with another key. */
   readonly password?: Identity | undefined;
   /** The time of the launch, in milliseconds since 1970. It dates the records of a new mesh. */
@@ -85,13 +85,13 @@ export type MembersReply =
   | { readonly ok: true; readonly done: true; readonly warnings?: readonly string[] }
   | { readonly ok: false; readonly code: string; readonly message: string };
 
-export const done: MembersReply = { ok: true, done: true };
+export const changeDone: MembersReply = { ok: true, done: true };
 
 export function doneWith(warnings: readonly string[]): MembersReply {
-  return warnings.length === 0 ? done : { ok: true, done: true, warnings };
+  return warnings.length === 0 ? changeDone : { ok: true, done: true, warnings };
 }
 
-export function refused(code: string, message: string): MembersReply {
+export function changeRefused(code: string, message: string): MembersReply {
   return { ok: false, code, message };
 }
 

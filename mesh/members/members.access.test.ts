@@ -4,7 +4,7 @@ import { type Cidr, parseCidr } from "../../base/address.ts";
 import { concatBytes } from "../../base/bytes.ts";
 import { keyBytes, type PeerKey } from "../../base/host-id.ts";
 import { testVariants } from "../../base/testing/variants.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { RecordSet } from "../../gossip/record-set.ts";
 import { contentBytesMax, encodeRecords, signRecord } from "../../gossip/signed-record.ts";
@@ -29,15 +29,15 @@ import {
   type HostStatement,
   type Invitation,
   invitationsMax,
+  type MemberStatement,
   membersKindName,
-  type Statement,
   statementsMax,
 } from "./statement.ts";
 import { formerMembersOf, lossWarnings, releaseSeconds, successionOf, withinLimits } from "./succession.ts";
 import { type GrantedNetwork, noTerms, strictestOf, type Terms } from "./terms.ts";
 import { ejection, Host, inviteOn, joined, recoveryKey, unixMs } from "./testing/host.ts";
 
-const identity = (fill: number) => identityOf(crypto, new Uint8Array(32).fill(fill));
+const identity = (fill: number) => deriveIdentity(crypto, new Uint8Array(32).fill(fill));
 /** `self` and `second` are admins, and `former` was one. `host` is the one that a test is about. */
 const keys = {
   recoveryKey,
@@ -67,13 +67,13 @@ const invitationOf = (fill: number, more: Partial<Invitation> = {}): Invitation 
   terms: noTerms,
   ...more,
 });
-const listing = (open: Invitation[], cancelled: Invitation[] = []): Statement => ({
+const listing = (open: Invitation[], cancelled: Invitation[] = []): MemberStatement => ({
   kind: "invitations",
   open,
   cancelled,
 });
 
-type Signed = readonly [signer: Name, statement: Statement];
+type Signed = readonly [signer: Name, statement: MemberStatement];
 
 /** Records that put `host` into each state. An orphan has lost its admission with a dismissal. */
 const states = {
@@ -95,7 +95,7 @@ function meshWith(...records: readonly Signed[]) {
   mesh.write(1, recoveryKey, [appointing("self"), appointing("second"), appointing("former", true)]);
   for (const [at, [signer, statement]] of records.entries()) mesh.write(10 + at, keys[signer], [statement]);
   /** The statements that `admin` has signed. */
-  const written: Statement[] = [];
+  const written: MemberStatement[] = [];
   const admin = (name: Name = "self", password?: typeof recoveryKey) =>
     new Admin({
       crypto,

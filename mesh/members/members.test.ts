@@ -1,6 +1,6 @@
 /** Histories of a mesh: invitations, ejections, admins, passwords and clusters. */
 import { expect, test } from "vitest";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { decodeAdmissionRequest, encodeAdmissionRequest } from "./credentials.ts";
 import type { MembersRequest } from "./members-types.ts";
@@ -136,7 +136,7 @@ test("the recovery key makes another admin; the hosts of the dismissed one stay"
     host.meet(admin);
     host.exchange(admin);
   }
-  const wrong = identityOf(crypto, new Uint8Array(32).fill(98));
+  const wrong = deriveIdentity(crypto, new Uint8Array(32).fill(98));
   const dismiss = [admin.key];
   expect(first.request({ kind: "recover", recoveryKey: wrong, dismiss })).toBe("RECOVERY_PHRASE_WRONG");
   expect(first.request({ kind: "recover", recoveryKey, dismiss })).toBe("done");
@@ -218,7 +218,7 @@ test("every host reports each change once", () => {
   ]);
 });
 
-const newKey = identityOf(crypto, new Uint8Array(32).fill(97));
+const newKey = deriveIdentity(crypto, new Uint8Array(32).fill(97));
 
 test("hosts change to a new recovery key one by one, and accept each other meanwhile; the old key has no rights", () => {
   const [first, second, third] = withTwoAdmins();
@@ -519,7 +519,7 @@ test("a node that is an admin keeps its cluster, also under a new recovery key, 
   expect(admin.request({ kind: "invite", secret: new Uint8Array(16), uses: 9, seconds: 60, terms })).toBe(
     "CLUSTER_NAME_TAKEN",
   );
-  admin.request({ kind: "replace-key", recoveryKey: identityOf(crypto, new Uint8Array(32).fill(98)) });
+  admin.request({ kind: "replace-key", recoveryKey: deriveIdentity(crypto, new Uint8Array(32).fill(98)) });
   expect([admin, laptop].map(({ key }) => admin.members.clusterOf(key))).toEqual(["kubernetes", undefined]);
 });
 

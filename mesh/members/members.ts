@@ -27,7 +27,7 @@ import {
   type ShownInvitation,
 } from "./credentials.ts";
 import { AdmissionPause, adminForNotices, decidingAdmin } from "./deciding-admin.ts";
-import { Departure } from "./departure.ts";
+import { MemberDeparture } from "./departure.ts";
 import { MemberEvents } from "./events.ts";
 import { FloorTimer } from "./forgetting.ts";
 import { GracePeriods } from "./grace-periods.ts";
@@ -41,7 +41,8 @@ import {
   storedRecoveryKey,
 } from "./member-records.ts";
 import {
-  done,
+  changeDone,
+  changeRefused,
   type MembersInput,
   type MembersOptions,
   type MembersOutput,
@@ -49,7 +50,6 @@ import {
   type MembersRequest,
   type MembersStatus,
   type NamedPeer,
-  refused,
   type Vouch,
 } from "./members-types.ts";
 import { NameClaim } from "./name-claim.ts";
@@ -58,8 +58,8 @@ import { NextKey } from "./next-key.ts";
 import { type Notice, signNotice } from "./notice.ts";
 import { openKeyOf } from "./password.ts";
 import { expiryText, refusalProof, whyRefuse, withoutDismissed } from "./refusal.ts";
-import { admissionOf, membersKindName, type Statement } from "./statement.ts";
-import { statusOf } from "./status.ts";
+import { admissionOf, type MemberStatement, membersKindName } from "./statement.ts";
+import { listMembers } from "./status.ts";
 import { fitsRecord, grantsNetwork, noTerms, type Terms } from "./terms.ts";
 
 const invitationKey = "members/invitation";
@@ -103,7 +103,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   #nameClaim: NameClaim | undefined;
   readonly #absences = new Absences();
   readonly #admissionPause = new AdmissionPause();
-  readonly #departure: Departure;
+  readonly #departure: MemberDeparture;
   readonly #floorTimer = new FloorTimer();
   /** The hosts whose admission a floor has voided since the launch, before this host heard that they had departed. */
   readonly #missedDepartures = new Set<PeerKey>();
@@ -123,7 +123,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     this.#self = options.identity.key;
     this.#gracePeriods = new GracePeriods(deps.durable, this.#self);
     this.#limit = new NetworkLimit(deps.durable);
-    this.#departure = new Departure(deps.durable, this.#self);
+    this.#departure = new MemberDeparture(deps.durable, this.#self);
     this.#unixMs = options.unixMs ?? 0;
     const recoveryKey = storedRecoveryKey(deps.durable);
     this.#mesh = recoveryKey && new MemberRecords(deps, options.identity, recoveryKey);
@@ -133,7 +133,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   }
 
   /** The membership records that are in force. Undefined until this host has a mesh. */
-  get records(): RecordSetView<Statement> | undefined {
+  get records(): RecordSetView<MemberStatement> | undefined {
     return this.#mesh?.records;
   }
 
@@ -316,7 +316,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
           this.#absences.update(now, this.#mesh.membership, this.#self, this.#present, this.#deps.isWaitingAdmin);
         break;
       case "admin-needed":
-        if (this.#mesh) this.#adminOf(this.#mesh).appointByPassword();
+        if (this.#mesh) this.#createAdmin(this.#mesh).appointByPassword();
         break;
       case "unix-time":
         this.#unixMs = input.unixMs;
@@ -329,13 +329,14 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     }
     const haveMembersChanged = this.#outputs.some(({ kind }) => kind === "members-changed");
     if (haveMembersChanged || (this.#nameClaim?.wakeAt() ?? never) <= now) this.#reconcileName();
-    if (this.#mesh && this.#absences.wakeAt() <= now) this.#adminOf(this.#mesh).ejectGone(this.#absences.takeDue(now));
+    if (this.#mesh && this.#absences.wakeAt() <= now)
+      this.#createAdmin(this.#mesh).ejectGone(this.#absences.takeDue(now));
     if (
       this.#mesh &&
       (haveMembersChanged || isFirstStep || input.kind === "waiting-changed") &&
       this.isAdmin(this.#self)
     )
-      this.#adminOf(this.#mesh).acceptDeferred();
+      this.#createAdmin(this.#mesh).acceptDeferred();
     if (this.#floorTimer.takeDue(now, this.#present.size > 1)) this.#forgetDeparted();
     if (this.#mesh) this.#advanceDeparture(this.#mesh);
     if (this.#reachableAdmins().length > 0) this.#adminHeardAt = now;
@@ -362,7 +363,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     const admission = this.#admission;
     return {
       admission,
-      ...statusOf(this.#deps.crypto, this.#mesh, this.#secondsOn),
+      ...listMembers(this.#deps.crypto, this.#mesh, this.#secondsOn),
       adminHeardMs,
       otherKeySeen,
       joinsByKey,
@@ -396,7 +397,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
 
   #forgetDeparted(): void {
     const needed = this.isAdmin(this.#self) && this.#deps.neededByRing?.();
-    if (this.#mesh && needed) this.#adminOf(this.#mesh).forgetDeparted(needed);
+    if (this.#mesh && needed) this.#createAdmin(this.#mesh).forgetDeparted(needed);
   }
 
   #admitSelf(password: Identity): void {
@@ -470,8 +471,8 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
 
   /** Starts to leave the mesh. Returns a refusal, or undefined if the reply follows once this host has left. */
   #depart(request: number, { membership }: MemberRecords): MembersReply | undefined {
-    if (!this.leavesAtPowerOff()) return refused("NOT_A_MEMBER", "this host is not an ephemeral member");
-    if (this.#reachableAdmins().length === 0) return refused("ADMIN_UNREACHABLE", "no admin is reachable");
+    if (!this.leavesAtPowerOff()) return changeRefused("NOT_A_MEMBER", "this host is not an ephemeral member");
+    if (this.#reachableAdmins().length === 0) return changeRefused("ADMIN_UNREACHABLE", "no admin is reachable");
     this.#persist(this.#departure.leave(request, membership));
     return undefined;
   }
@@ -484,7 +485,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     const { membership } = mesh;
     this.#persist(this.#departure.review(membership));
     for (const request of this.#departure.takeAnswered(membership))
-      this.#outputs.push({ kind: "reply", request, reply: done });
+      this.#outputs.push({ kind: "reply", request, reply: changeDone });
     const { invitation } = this.#departure;
     if (!this.#departure.takeRepeat(this.#now) || !invitation || !membership.isMember(this.#self)) return;
     const reachable = this.#reachableAdmins();
@@ -508,12 +509,12 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
 
   /** Adds `networks` to this host's own limit on its networks. Undefined stands for all networks and ends the limit. */
   #raiseLimit(networks: Terms["networks"]): MembersReply {
-    if (this.#limit.networks === undefined) return done;
+    if (this.#limit.networks === undefined) return changeDone;
     const raised = this.#limit.raisedBy(networks);
     if (!fitsRecord({ ...noTerms, networks: raised })) return limitIsFull;
     this.#persist([this.#limit.set(raised)]);
     this.#outputs.push({ kind: "members-changed" });
-    return done;
+    return changeDone;
   }
 
   /** Lets the due dismissals take effect. A token that this admin knew as cancelled must not become valid by that. */
@@ -521,7 +522,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     const wereOpen = new Set(mesh.membership.invitations().map(({ key }) => key));
     this.#noticed(mesh.wake(this.#now));
     const revived = mesh.membership.invitations().filter(({ key }) => !wereOpen.has(key));
-    if (this.isAdmin(this.#self)) this.#adminOf(mesh).withdrawOwn(revived);
+    if (this.isAdmin(this.#self)) this.#createAdmin(mesh).withdrawOwn(revived);
   }
 
   #merge(payload: Uint8Array): void {
@@ -551,10 +552,10 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   }
 
   #carryOut(mesh: MemberRecords, request: AdmissionRequest): void {
-    if (request.ejects) this.#adminOf(mesh).ejectNode(request);
+    if (request.ejects) this.#createAdmin(mesh).ejectNode(request);
     else if (request.notice && mesh.membership.isMember(request.peer))
-      this.#adminOf(mesh).honourNotice(request.peer, request.notice);
-    else if (!request.notice?.leaves) this.#adminOf(mesh).admitInvited(request);
+      this.#createAdmin(mesh).honourNotice(request.peer, request.notice);
+    else if (!request.notice?.leaves) this.#createAdmin(mesh).admitInvited(request);
   }
 
   /** Asks an admin to admit or eject a cluster's node. The admin sends no reply: its signed record shows the result. */
@@ -569,12 +570,12 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
       const refusal = cluster && !ejects ? nodeKeyRefusal(mesh.membership, { peer, name }, cluster) : undefined;
       if (refusal) return refusal;
       this.#ask(mesh, admin, { ...shown, peer, name, ejects });
-      return done;
+      return changeDone;
     }
-    if (peer !== this.#self || ejects) return refused("NOT_A_MEMBER", "only a member can vouch for another host");
+    if (peer !== this.#self || ejects) return changeRefused("NOT_A_MEMBER", "only a member can vouch for another host");
     // This host vouches for itself. Its next handshake presents the invitation, as with a token given at launch.
     if (this.#invitation?.invitation !== shown.invitation) this.#setInvitation(shown);
-    return done;
+    return changeDone;
   }
 
   /** Carries out a request and returns the reply, or undefined if the reply follows later. */
@@ -597,7 +598,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
         this.#create(recoveryKey.key, (admin) => admin.replaceRecoveryKey(recoveryKey, mesh.membership)),
       );
     }
-    const reply = this.#adminOf(mesh).answer(body);
+    const reply = this.#createAdmin(mesh).answer(body);
     if (reply.ok && body.kind === "recover" && body.dismiss.length > 0) this.#outputs.unshift({ kind: "sign-again" });
     return body.kind === "recover" ? this.#recovered(reply) : reply;
   }
@@ -613,7 +614,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   /** Changes to a new recovery key. `sign` writes its first records, which are stored together with the key. */
   #create<Reply>(recoveryKey: PeerKey, sign: (admin: Admin) => Reply): Reply {
     const mesh = this.#emptyMesh(recoveryKey);
-    const reply = sign(this.#adminOf(mesh, (signer, statements) => mesh.write(this.#unixMs, signer, statements)));
+    const reply = sign(this.#createAdmin(mesh, (signer, statements) => mesh.write(this.#unixMs, signer, statements)));
     this.#endNext(keyNotFound);
     this.#outputs.push({ kind: "sign-again" });
     this.#changeTo(mesh);
@@ -623,7 +624,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
 
   #acceptKey(request: number, recoveryKey: PeerKey): MembersReply | undefined {
     if (recoveryKey !== this.#next?.mesh.recoveryKey) this.#endNext(keyNotFound);
-    if (recoveryKey === this.#mesh?.recoveryKey) return done;
+    if (recoveryKey === this.#mesh?.recoveryKey) return changeDone;
     this.#next ??= new NextKey(this.#now, this.#emptyMesh(recoveryKey), this.#self);
     this.#next.requests.push(request);
     return undefined;
@@ -631,7 +632,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
 
   #decideAbout({ mesh, admitsSelf }: NextKey): void {
     if (admitsSelf) this.#changeTo(mesh);
-    this.#endNext(admitsSelf ? done : keyNotFound);
+    this.#endNext(admitsSelf ? changeDone : keyNotFound);
   }
 
   #endNext(reply: MembersReply): void {
@@ -655,7 +656,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     return MemberRecords.empty(this.#deps.crypto, this.#options.identity, recoveryKey);
   }
 
-  #adminOf(mesh: MemberRecords, write?: AdminContext["write"]): Admin {
+  #createAdmin(mesh: MemberRecords, write?: AdminContext["write"]): Admin {
     const { identity, name } = this.#options;
     const publish: AdminContext["write"] = (signer, statements) => {
       // A prepared admin that still waits signs nothing: its record could replace a record that an earlier machine
@@ -688,12 +689,12 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     if (writes.length > 0) this.#outputs.push({ kind: "persist", writes });
   }
 
-  #publish(changes: RecordChanges<Statement>): void {
+  #publish(changes: RecordChanges<MemberStatement>): void {
     this.#noticed(changes);
     for (const payload of payloadsOf(changes.added)) this.#outputs.push({ kind: "publish", payload });
   }
 
-  #noticed({ added, removed, writes }: RecordChanges<Statement>): void {
+  #noticed({ added, removed, writes }: RecordChanges<MemberStatement>): void {
     if (!this.#mesh || writes.length === 0) return;
     this.#outputs.push({ kind: "persist", writes });
     for (const { author, value } of removed) {
@@ -705,7 +706,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
       this.#membersChanged(this.#mesh, added);
   }
 
-  #membersChanged({ membership }: MemberRecords, added: RecordChanges<Statement>["added"]): void {
+  #membersChanged({ membership }: MemberRecords, added: RecordChanges<MemberStatement>["added"]): void {
     this.#persist(this.#gracePeriods.update(membership));
     this.#outputs.push({ kind: "members-changed" });
     for (const output of this.#events.after(membership, added, this.#seconds())) this.#outputs.push(output);
@@ -718,19 +719,19 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   }
 }
 
-const meshIsOpen = refused(
+const meshIsOpen = changeRefused(
   "MESH_HAS_PASSWORD",
   "this mesh is open. Add a host with `weave launch --open HOST`. For invitations and encryption, run `weave reset` on all hosts and start a new mesh with `weave launch`",
 );
-const meshHasPassword = refused(
+const meshHasPassword = changeRefused(
   "MESH_HAS_PASSWORD",
   "this mesh has a password, so every host has all rights. Add a host with `weave launch --password-file FILE HOST`, or replace the password with invitations: `weave admin rotate`",
 );
-const limitIsFull = refused(
+const limitIsFull = changeRefused(
   "API_REQUEST_INVALID",
   "this host cannot accept so many single networks. Use weave network accept --all",
 );
-const keyNotFound = refused(
+const keyNotFound = changeRefused(
   "RECOVERY_KEY_UNKNOWN",
   "no connected host has a recovery key with this fingerprint that admits this host. Check the fingerprint, run weave connect with the host that printed it, and try again",
 );

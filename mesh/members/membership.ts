@@ -22,11 +22,11 @@ import {
   type HostStatement,
   type Invitation,
   type InvitationsStatement,
-  type Statement,
+  type MemberStatement,
 } from "./statement.ts";
 import { enforceable, noTerms, strictestOf, type Terms } from "./terms.ts";
 
-export type MemberRecord = SignedRecord<Statement>;
+export type MemberRecord = SignedRecord<MemberStatement>;
 type HostRecord = SignedRecord<HostStatement>;
 type AdminRecord = SignedRecord<AdminStatement>;
 

@@ -4,13 +4,13 @@ import { expect, test } from "vitest";
 import { keyBytes } from "../../base/host-id.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { decodeRecords, encodeRecords, signRecord, versionMax } from "../../gossip/signed-record.ts";
-import { admissionOf, appointmentOf, encodeStatement, membersKindName, type Statement } from "./statement.ts";
+import { admissionOf, appointmentOf, encodeStatement, type MemberStatement, membersKindName } from "./statement.ts";
 import { ejection, Host, inviteOn, joined, recoveryKey, settle, unixMs, withTwoAdmins } from "./testing/host.ts";
 
 const about = ({ key, name }: Host) => admissionOf({ peer: key, name }, 0);
 
 /** A record that a thief signs with the host's key. */
-function forged({ identity }: Host, statement: Statement, version = versionMax): Uint8Array {
+function forged({ identity }: Host, statement: MemberStatement, version = versionMax): Uint8Array {
   const domain = { kind: membersKindName, context: keyBytes(recoveryKey.key) };
   const content = encodeStatement(statement);
   return encodeRecords([signRecord(crypto, identity, domain, { epoch: 0, version, content })]);

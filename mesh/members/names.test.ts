@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { freeName, isHostName } from "./host-name.ts";
 import { Host, inviteOn, recoveryKey, settle, unixMs } from "./testing/host.ts";
@@ -155,6 +155,6 @@ test("names survive a new recovery key", () => {
   founder.request({ kind: "rename", peer: founder.key, name: "vps" });
   founder.request({ kind: "rename", peer: host.key, name: "office" });
   settle(mesh.hosts);
-  host.request({ kind: "replace-key", recoveryKey: identityOf(crypto, new Uint8Array(32).fill(98)) });
+  host.request({ kind: "replace-key", recoveryKey: deriveIdentity(crypto, new Uint8Array(32).fill(98)) });
   expect([founder, host].map(({ key }) => host.members.nameOf(key))).toEqual(["vps", "office"]);
 });

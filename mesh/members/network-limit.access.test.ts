@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { ownNetworksText, unacceptedGrant, usableNetworks } from "../../api/network-limit.ts";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { testVariants } from "../../base/testing/variants.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { encodeRecords } from "../../gossip/signed-record.ts";
 import { MemberRecords } from "./member-records.ts";
@@ -17,7 +17,7 @@ const weave = network("weave", 0, "0.0.0.0/0");
 const shared = network("shared", 7, "10.36.0.0/24");
 const backups = network("backups", 8, "10.37.0.0/24");
 const movedShared = network("shared", 7, "10.36.1.0/24");
-const otherPhrase = identityOf(crypto, new Uint8Array(32).fill(98));
+const otherPhrase = deriveIdentity(crypto, new Uint8Array(32).fill(98));
 
 /** The networks by name and number that the host uses itself. */
 const usedBy = ({ members, key }: Host) =>

@@ -4,7 +4,7 @@
  */
 import { utf8Encode } from "../../base/bytes.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
-import { type Identity, identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity, type Identity } from "../../crypto/identity.ts";
 
 /**
  * The minimum length of a password. It must resist offline guessing, which any host that answers a handshake can try.
@@ -14,7 +14,7 @@ export const passwordLengthMin = 22;
 
 /** Derives the mesh's recovery key from `stretched`, the 32 bytes that `stretchPassword` returns. */
 export function passwordKeyOf(crypto: Crypto, stretched: Uint8Array): Identity {
-  return identityOf(crypto, crypto.sha256(utf8Encode("weave password key\0"), stretched));
+  return deriveIdentity(crypto, crypto.sha256(utf8Encode("weave password key\0"), stretched));
 }
 
 /** Returns the recovery key of a mesh that was launched with `--open`. It is a constant that every host knows. */

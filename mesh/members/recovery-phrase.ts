@@ -7,7 +7,7 @@ import { wordlist } from "@scure/bip39/wordlists/english.js";
 import { utf8Encode } from "../../base/bytes.ts";
 import type { Random } from "../../base/random.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
-import { type Identity, identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity, type Identity } from "../../crypto/identity.ts";
 
 export function newRecoveryPhrase(
   crypto: Crypto,
@@ -29,10 +29,13 @@ const randomText = /^\S{32,}$/;
  */
 export function recoveryKeyOf(crypto: Crypto, phrase: string): Identity | undefined {
   if (randomText.test(phrase.trim()))
-    return identityOf(crypto, crypto.sha256(utf8Encode(`weave cluster recovery key\0${phrase.trim()}`)));
+    return deriveIdentity(crypto, crypto.sha256(utf8Encode(`weave cluster recovery key\0${phrase.trim()}`)));
   const words = phrase.trim().toLowerCase().split(/\s+/).join(" ");
   try {
-    return identityOf(crypto, crypto.sha256(utf8Encode("weave recovery key\0"), mnemonicToEntropy(words, wordlist)));
+    return deriveIdentity(
+      crypto,
+      crypto.sha256(utf8Encode("weave recovery key\0"), mnemonicToEntropy(words, wordlist)),
+    );
   } catch {
     return undefined;
   }

@@ -20,7 +20,7 @@ import {
   caseOf,
   encodeAs,
   keyField,
-  listOf,
+  listField,
   numberIn,
   printableUpTo,
   readCase,
@@ -35,11 +35,11 @@ export type AdminStatement = Readonly<v.InferOutput<typeof statements.admin>>;
 export type HostStatement = Readonly<v.InferOutput<typeof statements.host>>;
 export type InvitationsStatement = Readonly<v.InferOutput<typeof statements.invitations>>;
 export type Invitation = Readonly<InvitationsStatement["open"][number]>;
-export type Statement = AdminStatement | HostStatement | InvitationsStatement | FloorStatement;
+export type MemberStatement = AdminStatement | HostStatement | InvitationsStatement | FloorStatement;
 export type InvitationsChange = (open: readonly Invitation[]) => readonly Invitation[];
 
 export const membersKindName = "member";
-export const hostNameBytesMax = 63;
+export const statedNameBytesMax = 63;
 /**
  * The maximum of the counters `renames` and `revision`. A counter that has reached it cannot order further changes, so
  * of two names the later wins, and of two terms the stricter.
@@ -69,7 +69,7 @@ const authorBytesMax = 67_108_864;
 const clocksDifferSeconds = 86_400;
 
 /** Defines the membership records for gossip. `recoveryKey` is the only key that may sign statements about admins. */
-export function membersKind(recoveryKey: PeerKey): RecordKind<Statement> {
+export function membersKind(recoveryKey: PeerKey): RecordKind<MemberStatement> {
   return {
     name: membersKindName,
     read({ author, epoch, version, content }) {
@@ -78,7 +78,7 @@ export function membersKind(recoveryKey: PeerKey): RecordKind<Statement> {
       if (!statement.ok) return statement;
       if (!maySign(author === recoveryKey, statement.value)) return failed("author");
       if (statement.value.kind === "floor" && statement.value.below > version) return failed("floor");
-      return ok({ key: keyOf(author, statement.value, version), value: statement.value });
+      return ok({ key: statementKey(author, statement.value, version), value: statement.value });
     },
     // A dismissed admin keeps its key and chooses its own dates, so none of its statements are stored.
     mayWrite: ({ author }, set) =>
@@ -96,12 +96,12 @@ export function membersKind(recoveryKey: PeerKey): RecordKind<Statement> {
  * Whether the author may sign this kind of statement. The recovery key only appoints, dismisses and admits.
  * Ejections and invitations need an admin as author, because their author has to act on them later.
  */
-function maySign(isRecoveryKey: boolean, statement: Statement): boolean {
+function maySign(isRecoveryKey: boolean, statement: MemberStatement): boolean {
   if (!isRecoveryKey) return statement.kind !== "admin";
   return statement.kind === "admin" || (statement.kind === "host" && !statement.ejected && !statement.left);
 }
 
-export function isDismissal(statement: Statement): boolean {
+export function isDismissal(statement: MemberStatement): boolean {
   return statement.kind === "admin" && statement.dismissed;
 }
 
@@ -166,12 +166,12 @@ export function invitationsKeyOf(admin: PeerKey): string {
   return `invitations/${admin}`;
 }
 
-export function isAboutHost(statement: Statement): statement is AdminStatement | HostStatement {
+export function isAboutHost(statement: MemberStatement): statement is AdminStatement | HostStatement {
   return statement.kind === "admin" || statement.kind === "host";
 }
 
 /** Returns the key of a record in the record set. `version` matters only for a floor. */
-export function keyOf(author: PeerKey, statement: Statement, version = 0): string {
+export function statementKey(author: PeerKey, statement: MemberStatement, version = 0): string {
   switch (statement.kind) {
     case "admin":
       return adminKeyOf(statement.peer);
@@ -188,17 +188,17 @@ export function adminKeyOf(peer: PeerKey): string {
   return `admin/${peer}`;
 }
 
-export function encodeStatement(statement: Statement): Uint8Array {
+export function encodeStatement(statement: MemberStatement): Uint8Array {
   return encodeAs(wire.Statement, { [statement.kind]: fieldsOf(statement) });
 }
 
-function fieldsOf(statement: Statement): object {
+function fieldsOf(statement: MemberStatement): object {
   if (statement.kind === "floor") return { below: statement.below, kept: [...statement.kept] };
   if (statement.kind === "invitations") {
     const fields = (listed: Invitation) => ({ ...listed, key: keyBytes(listed.key), terms: termsOut(listed.terms) });
     return { open: statement.open.map(fields), cancelled: statement.cancelled.map(fields) };
   }
-  const named = { ...statement, key: keyBytes(statement.peer), name: printable(statement.name, hostNameBytesMax) };
+  const named = { ...statement, key: keyBytes(statement.peer), name: printable(statement.name, statedNameBytesMax) };
   if (statement.kind === "admin") return named;
   const { invitation, terms, basis } = statement;
   return {
@@ -210,9 +210,9 @@ function fieldsOf(statement: Statement): object {
 }
 
 // Times are in seconds since 1970.
-const aboutHost = { key: keyField, name: printableUpTo(hostNameBytesMax), at: v.number() };
+const aboutHost = { key: keyField, name: printableUpTo(statedNameBytesMax), at: v.number() };
 /** A list of invitations. `key` is derived from the token's secret, and `uses` is how many members it may admit. */
-const invitations = listOf(
+const invitations = listField(
   v.object({ key: keyField, uses: v.number(), expires: v.number(), terms: termsField }),
   invitationsMax,
 );
@@ -254,13 +254,13 @@ const statements = {
   floor: caseOf("floor", {
     below: versionField,
     kept: v.pipe(
-      listOf(versionField, keptMax),
+      listField(versionField, keptMax),
       v.transform((versions): ReadonlySet<number> => new Set(versions)),
     ),
   }),
 };
 
-export function decodeStatement(bytes: Uint8Array): Result<Statement> {
+export function decodeStatement(bytes: Uint8Array): Result<MemberStatement> {
   const decoded = decodeSafely(bytes, (input) => {
     const reader = protobuf.Reader.create(input);
     // Unknown terms must be noticed, and signed again. The schemas drop all other unknown fields.

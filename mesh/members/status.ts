@@ -8,7 +8,7 @@ import type { Membership } from "./membership.ts";
 import { isAboutHost } from "./statement.ts";
 
 /** Lists the hosts and the unexpired invitations. `secondsOn` returns the Unix time by a host's clock. */
-export function statusOf(
+export function listMembers(
   crypto: Crypto,
   mesh: MemberRecords | undefined,
   secondsOn: (host: PeerKey) => number,

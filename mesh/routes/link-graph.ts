@@ -12,27 +12,27 @@ import { datagramLinkIds, linkIdOf } from "../packed-links.ts";
 import { lists, type PeerRecord } from "../peer-record.ts";
 
 /** The index of a peer in the graph's arrays. It is valid as long as the peer has a record, and is then reused. */
-export type Slot = number;
+export type PeerSlot = number;
 
 /** An immutable copy of the link graph. */
 export interface GraphSnapshot {
-  readonly slots: ReadonlyMap<PeerKey, Slot>;
+  readonly slots: ReadonlyMap<PeerKey, PeerSlot>;
   /** The adjacency lists: for each slot, the slots of its neighbours, sorted by host id and key. */
-  readonly rows: readonly (readonly Slot[])[];
+  readonly rows: readonly (readonly PeerSlot[])[];
   /** The hosts that prefer not to relay, like stub routers (RFC 6987). Undefined if there are none. */
-  readonly stubs: ReadonlySet<Slot> | undefined;
+  readonly stubs: ReadonlySet<PeerSlot> | undefined;
 }
 
 const none: readonly PeerKey[] = [];
 
 export class LinkGraph {
-  readonly #slots = new Map<PeerKey, Slot>();
+  readonly #slots = new Map<PeerKey, PeerSlot>();
   /** The record of the peer in each slot, or undefined for a free slot. */
   readonly #records: (PeerRecord | undefined)[] = [];
   /** The adjacency list of each slot. A change replaces the list instead of mutating it, because snapshots share it. */
-  readonly #rows: (readonly Slot[])[] = [];
-  readonly #free: Slot[] = [];
-  readonly #stubs = new Set<Slot>();
+  readonly #rows: (readonly PeerSlot[])[] = [];
+  readonly #free: PeerSlot[] = [];
+  readonly #stubs = new Set<PeerSlot>();
   readonly #isAvoided: (peer: PeerKey) => boolean;
 
   /** Peers for which `isAvoided` is true count as stubs, whatever their records say. */
@@ -58,7 +58,7 @@ export class LinkGraph {
    * their link to this peer is now resolved. Their links are not walked again, which would make loading a full mesh cubic.
    */
   set(record: PeerRecord, resolved: readonly PeerRecord[] = []): void {
-    for (const other of resolved) this.#records[this.#slots.get(other.key) as Slot] = other;
+    for (const other of resolved) this.#records[this.#slots.get(other.key) as PeerSlot] = other;
     const { key } = record;
     const slot = this.#slots.get(key) ?? this.#admit(key);
     const before = claimsOf(this.#records[slot]);
@@ -98,7 +98,7 @@ export class LinkGraph {
     const seen = new Uint8Array(this.#records.length);
     seen[own] = 1;
     seen[from] = 1;
-    const queue: Slot[] = [from];
+    const queue: PeerSlot[] = [from];
     for (const slot of queue)
       for (const neighbour of this.#rowOf(slot)) {
         if (seen[neighbour] === 1) continue;
@@ -148,7 +148,7 @@ export class LinkGraph {
   }
 
   /** Updates whether the peer is a stub, and returns true if that has changed. */
-  #markStub(slot: Slot): boolean {
+  #markStub(slot: PeerSlot): boolean {
     const { key, isStub } = this.#records[slot] as PeerRecord;
     if (!isStub && !this.#isAvoided(key)) return this.#stubs.delete(slot);
     const isNew = !this.#stubs.has(slot);
@@ -156,7 +156,7 @@ export class LinkGraph {
     return isNew;
   }
 
-  #admit(key: PeerKey): Slot {
+  #admit(key: PeerKey): PeerSlot {
     const slot = this.#free.pop() ?? this.#records.length;
     this.#slots.set(key, slot);
     this.#rows[slot] = [];
@@ -164,30 +164,30 @@ export class LinkGraph {
   }
 
   /** Adds the edge that the record of `a` lists, but only if the record of `b` lists it too. */
-  #link(a: Slot, b: Slot | undefined): void {
+  #link(a: PeerSlot, b: PeerSlot | undefined): void {
     if (b === undefined || b === a || !lists(claimsOf(this.#records[b]), this.#keyOf(a))) return;
     this.#insert(a, b);
     this.#insert(b, a);
   }
 
-  #insert(into: Slot, slot: Slot): void {
+  #insert(into: PeerSlot, slot: PeerSlot): void {
     const row = this.#rowOf(into);
     const record = this.#records[slot] as PeerRecord;
     const at = partitionPoint(row, (listed) => isBefore(this.#records[listed] as PeerRecord, record));
     this.#rows[into] = row.toSpliced(at, 0, slot);
   }
 
-  #unlink(a: Slot, b: Slot | undefined): void {
+  #unlink(a: PeerSlot, b: PeerSlot | undefined): void {
     if (b === undefined) return;
     this.#rows[a] = this.#rowOf(a).filter((slot) => slot !== b);
     this.#rows[b] = this.#rowOf(b).filter((slot) => slot !== a);
   }
 
-  #rowOf(slot: Slot): readonly Slot[] {
+  #rowOf(slot: PeerSlot): readonly PeerSlot[] {
     return this.#rows[slot] ?? [];
   }
 
-  #keyOf(slot: Slot): PeerKey {
+  #keyOf(slot: PeerSlot): PeerKey {
     return (this.#records[slot] as PeerRecord).key;
   }
 }

@@ -16,7 +16,7 @@
  * mesh.
  */
 import { getOrCreate } from "../../base/maps.ts";
-import type { GraphSnapshot, Slot } from "./link-graph.ts";
+import type { GraphSnapshot, PeerSlot } from "./link-graph.ts";
 import { nowhere, type ShortestPaths, shortestPaths, transitCost } from "./shortest-paths.ts";
 
 /** How many next hops are kept for each destination. */
@@ -40,10 +40,10 @@ export class NeighbourPaths {
    * Our children in the broadcast tree of each source, by the source's slot. In a sparse mesh we are a leaf of most
    * trees, and those trees have no entry.
    */
-  readonly #children = new Map<Slot, number[]>();
+  readonly #children = new Map<PeerSlot, number[]>();
 
   /** `fromUs` holds the shortest paths that start at `self`. */
-  constructor(graph: GraphSnapshot, self: Slot, fromUs: ShortestPaths) {
+  constructor(graph: GraphSnapshot, self: PeerSlot, fromUs: ShortestPaths) {
     const { rows } = graph;
     const overUsCost = transitCost(graph, self);
     this.#hops = new Uint16Array(nextHopsMax * rows.length);
@@ -64,7 +64,7 @@ export class NeighbourPaths {
   }
 
   /** The neighbours that lead to the peer without us: the shortest path first, then by distance. */
-  hopsTo(slot: Slot): readonly number[] {
+  hopsTo(slot: PeerSlot): readonly number[] {
     const positions: number[] = [];
     for (let at = nextHopsMax * slot; positions.length < nextHopsMax && this.#ranks[at] !== vacant; at++)
       positions.push(this.#hops[at] as number);
@@ -72,12 +72,12 @@ export class NeighbourPaths {
   }
 
   /** The neighbours that get the peer's broadcasts from us. */
-  childrenFor(slot: Slot): readonly number[] {
+  childrenFor(slot: PeerSlot): readonly number[] {
     return this.#children.get(slot) ?? [];
   }
 
   /** Inserts a next hop into the destination's list, sorted by rank. If the list is full, its worst hop is dropped. */
-  #offerHop(slot: Slot, position: number, rank: number): void {
+  #offerHop(slot: PeerSlot, position: number, rank: number): void {
     const first = nextHopsMax * slot;
     let at = first + nextHopsMax - 1;
     if (rank >= (this.#ranks[at] as number)) return;
@@ -94,7 +94,7 @@ export class NeighbourPaths {
  * Returns a pseudo-random tie-breaker, above 0 and below `lotsMax`, that is fixed for these two slots.
  * Hosts number their slots differently, so they break ties differently.
  */
-function lot(neighbour: Slot, destination: Slot): number {
+function lot(neighbour: PeerSlot, destination: PeerSlot): number {
   let mixed = Math.imul(neighbour + 1, 0x9e3779b1) ^ Math.imul(destination + 1, 0x85ebca6b);
   mixed = Math.imul(mixed ^ (mixed >>> 15), 0xc2b2ae35);
   return (mixed >>> 20) | 1;

@@ -9,7 +9,7 @@
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import type { TopologyView } from "../mesh-types.ts";
-import type { GraphSnapshot, LinkGraph, Slot } from "./link-graph.ts";
+import type { GraphSnapshot, LinkGraph, PeerSlot } from "./link-graph.ts";
 import { NeighbourPaths } from "./neighbour-paths.ts";
 import { nowhere, type ShortestPaths, shortestPaths } from "./shortest-paths.ts";
 
@@ -81,7 +81,7 @@ export class Routes {
     return slot === undefined ? none : this.#named(this.#neighbourPaths().childrenFor(slot));
   }
 
-  #reachedSlot(peer: PeerKey): Slot | undefined {
+  #reachedSlot(peer: PeerKey): PeerSlot | undefined {
     const slot = this.#graph.slots.get(peer);
     if (slot === undefined || peer === this.#self) return undefined;
     return this.#search.distances[slot] === nowhere ? undefined : slot;
@@ -89,7 +89,7 @@ export class Routes {
 
   #neighbourPaths(): NeighbourPaths {
     const { slots } = this.#graph;
-    this.#paths ??= new NeighbourPaths(this.#graph, slots.get(this.#self) as Slot, this.#search);
+    this.#paths ??= new NeighbourPaths(this.#graph, slots.get(this.#self) as PeerSlot, this.#search);
     return this.#paths;
   }
 

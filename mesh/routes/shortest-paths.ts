@@ -2,7 +2,7 @@
  * Shortest paths from one peer through the link graph: each peer's distance and first hop. O(links) at worst. A path
  * leads over a stub (a host that prefers not to relay) only where every other path is far longer.
  */
-import type { GraphSnapshot, Slot } from "./link-graph.ts";
+import type { GraphSnapshot, PeerSlot } from "./link-graph.ts";
 
 /** The distance of an unreachable peer. */
 export const nowhere = 0xffff;
@@ -27,16 +27,16 @@ export interface ShortestPaths {
  */
 export function shortestPaths(
   graph: GraphSnapshot,
-  start: Slot,
-  without: Slot | undefined,
+  start: PeerSlot,
+  without: PeerSlot | undefined,
   enough: number,
 ): ShortestPaths {
   const { rows, stubs } = graph;
   const distances = new Uint16Array(rows.length).fill(nowhere);
   const firstHops = new Uint16Array(rows.length);
-  const levels: (Slot[] | undefined)[] = [];
+  const levels: (PeerSlot[] | undefined)[] = [];
   let reached = 0;
-  const offer = (slot: Slot, distance: number, firstHop: number) => {
+  const offer = (slot: PeerSlot, distance: number, firstHop: number) => {
     const known = distances[slot] as number;
     if (known === distance) firstHops[slot] = Math.min(firstHop, firstHops[slot] as number);
     if (known <= distance || slot === without) return;
@@ -64,6 +64,6 @@ export function shortestPaths(
 }
 
 /** The cost of a hop that leads through this peer: 1, or `stubCost` if the peer prefers not to relay. */
-export function transitCost({ stubs }: GraphSnapshot, slot: Slot): number {
+export function transitCost({ stubs }: GraphSnapshot, slot: PeerSlot): number {
   return stubs?.has(slot) ? stubCost : 1;
 }

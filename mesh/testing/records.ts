@@ -2,12 +2,12 @@
 
 import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
-import { type Identity, identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity, type Identity } from "../../crypto/identity.ts";
 import { standInCrypto } from "../../crypto/testing/stand-in.ts";
-import { type PeerRecord, type RecordContent, signRecord } from "../peer-record.ts";
+import { type PeerRecord, type RecordContent, signPeerRecord } from "../peer-record.ts";
 
 export const identities: readonly Identity[] = Array.from({ length: 12 }, (_, i) =>
-  identityOf(standInCrypto, seededRandom(i + 1).bytes(32)),
+  deriveIdentity(standInCrypto, seededRandom(i + 1).bytes(32)),
 );
 
 export function keyOf(peer: number): PeerKey {
@@ -26,5 +26,5 @@ export function recordOf(peer: number, links: readonly number[], change: Partial
     withdrawn: false,
     ...change,
   };
-  return signRecord(standInCrypto, identity.seed, content);
+  return signPeerRecord(standInCrypto, identity.seed, content);
 }

@@ -11,7 +11,7 @@ import { type Random, seededRandom } from "../../base/random.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import { Mesh } from "../mesh.ts";
 import type { ConnectionId, MeshInput, MeshMembers, MeshOptions, MeshOutput } from "../mesh-types.ts";
@@ -73,7 +73,7 @@ export class ToyHost {
     this.host = options.host;
     this.durable = options.durable ?? new Map();
     const seed = new Uint8Array(32).fill(options.identitySeed ?? hashOf(options.host));
-    const identity = identityOf(world.crypto, seed);
+    const identity = deriveIdentity(world.crypto, seed);
     this.key = identity.key;
     world.hostNames.set(this.key, options.name ?? options.host);
     this.mesh = new Mesh(

@@ -3,13 +3,13 @@ import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { GuardedStream, stepsInOrderMax } from "./guarded-stream.ts";
-import { HandshakeQueue, type Step } from "./handshake-queue.ts";
+import { HandshakeQueue, type QueuedHandshakeStep } from "./handshake-queue.ts";
 
 /** Lets the test choose when the next step runs. */
 class SteppedQueue extends HandshakeQueue {
-  readonly added: Step[] = [];
+  readonly added: QueuedHandshakeStep[] = [];
 
-  override add(step: Step): void {
+  override add(step: QueuedHandshakeStep): void {
     this.added.push(step);
   }
 }
@@ -27,10 +27,10 @@ test("a peer that sends its bytes one by one loses its place to a younger connec
       stream.destroy();
       client.destroy();
     });
-    return async function stepAfter(...bytes: readonly number[]): Promise<Step> {
+    return async function stepAfter(...bytes: readonly number[]): Promise<QueuedHandshakeStep> {
       client.write(Uint8Array.from(bytes));
       await once(socket, "readable");
-      return queue.added.at(-1) as Step;
+      return queue.added.at(-1) as QueuedHandshakeStep;
     };
   };
   const [older, younger] = [await guardedConnection(), await guardedConnection()];

@@ -17,7 +17,7 @@ export const defaultProcessorShare: ProcessorShare = { fraction: 0.15, burstMs: 
 /** The longest delay that `setTimeout` supports. Node fires a timer with a longer delay after 1 ms. */
 const timerMsMax = 2 ** 31 - 1;
 
-export interface Step {
+export interface QueuedHandshakeStep {
   /**
    * The lowest number runs first. Older connections have lower numbers, so they finish before their deadline under
    * overload.
@@ -30,7 +30,7 @@ export class HandshakeQueue {
   readonly #share: ProcessorShare;
   readonly #onExhausted: () => void;
   /** The steps that wait to run. The set is bounded: a connection has one step at most, and the mesh limits them. */
-  readonly #waiting = new Set<Step>();
+  readonly #waiting = new Set<QueuedHandshakeStep>();
   /** A token bucket of processor time. It is negative after a step that took more than was left. */
   #creditMs: number;
   #creditAt = performance.now();
@@ -44,13 +44,13 @@ export class HandshakeQueue {
   }
 
   /** Queues a step. Does nothing if the step is already waiting. */
-  add(step: Step): void {
+  add(step: QueuedHandshakeStep): void {
     this.#waiting.add(step);
     if (!this.#isScheduled) this.#schedule();
   }
 
   /** Removes a step from the queue, and returns whether it was waiting. */
-  delete(step: Step): boolean {
+  delete(step: QueuedHandshakeStep): boolean {
     return this.#waiting.delete(step);
   }
 
@@ -79,8 +79,8 @@ export class HandshakeQueue {
     });
   }
 
-  #takeOldest(): Step | undefined {
-    let oldest: Step | undefined;
+  #takeOldest(): QueuedHandshakeStep | undefined {
+    let oldest: QueuedHandshakeStep | undefined;
     for (const step of this.#waiting) if (!oldest || step.order < oldest.order) oldest = step;
     if (oldest) this.#waiting.delete(oldest);
     return oldest;

@@ -9,7 +9,7 @@ import type { WriteCache } from "../state/write-cache.ts";
 import { MeshBarrier } from "./mesh-barrier.ts";
 import { OwnAnswers } from "./own-answers.ts";
 import { RecordVersions } from "./record-versions.ts";
-import { restrictionsOf } from "./restrictions.ts";
+import { trackRestrictions } from "./restrictions.ts";
 
 type Context = Pick<
   FeatureContext,
@@ -67,7 +67,7 @@ export function barrierFeature(context: Context, { core, drive, store, cache }: 
   drive.on(["applied-wanted", "applied-received"], (output) => mesh.take(output));
   return {
     name: "barrier",
-    restrictions: restrictionsOf(context, versions),
+    restrictions: trackRestrictions(context, versions),
     ask: mesh.ask.bind(mesh),
     begin() {
       starting = undefined;

@@ -11,7 +11,7 @@ import { seededRandom } from "../../base/random.ts";
 import { type RestrictionKind, restrictionKinds } from "../../base/restriction-kinds.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Clock, Millis } from "../../base/time.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import type { EnforcementDeps } from "../../features/enforcement/deps.ts";
 import { enforcementFeature } from "../../features/enforcement/feature.ts";
@@ -41,7 +41,7 @@ class Host {
 
   constructor(mesh: Mesh, seed: number) {
     const { clock } = mesh;
-    const identity = identityOf(crypto, seededRandom(seed).bytes(32));
+    const identity = deriveIdentity(crypto, seededRandom(seed).bytes(32));
     this.key = identity.key;
     this.#mesh = mesh;
     const deps = { crypto, random: seededRandom(100 + seed), isAdmin: () => true, isConfined: () => false };

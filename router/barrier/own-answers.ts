@@ -9,7 +9,7 @@
  * changes and keep asking, so members that are not admins have a budget for that.
  */
 import type { RecordVersionView } from "../../api/barrier.ts";
-import { type Barrier, failureText } from "../../base/barrier.ts";
+import { type Barrier, barrierFailureText } from "../../base/barrier.ts";
 import { toHex, utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { getOrCreate, setLatest } from "../../base/maps.ts";
@@ -60,7 +60,7 @@ export class OwnAnswers {
     }
     if (isComplete && isTrusted(requester)) barrier.endPauses();
     const busy = this.#findBusy(requester, restriction);
-    const failures = barrier.failures(restriction).map(failureText);
+    const failures = barrier.failures(restriction).map(barrierFailureText);
     const needed = busy?.length === 0 ? 0 : this.#passNeeded(requester, records);
     if (failures.length > 0 && needed <= this.#passes.ended) return { state: "failed", reasons: failures };
     // After a pass with a failure, the successful retry may have caused more work, so that pass does not count here.

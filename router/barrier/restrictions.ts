@@ -9,7 +9,7 @@ import { previousKeyOf } from "../../mesh/members/member-records.ts";
 import { restrictionKindOf } from "../core/shared-values.ts";
 import type { RecordVersions } from "./record-versions.ts";
 
-export function restrictionsOf(
+export function trackRestrictions(
   { values, watchValues, revisions, store }: Pick<FeatureContext, "values" | "watchValues" | "revisions" | "store">,
   versions: RecordVersions,
 ): MeshQuestions["restrictions"] {

@@ -17,17 +17,26 @@ import { WeaveError } from "../../base/error.ts";
 import { parseNetwork } from "../../base/ip.ts";
 import type { FastPathChoice } from "../../datapath/kernel/settings.ts";
 import { type Cipher, ciphers } from "../../datapath/suite.ts";
-import { nameOf } from "../../features/containers/dns-name.ts";
+import { normalizeDnsName } from "../../features/containers/dns-name.ts";
 import type { NamesOptions } from "../../features/dns/mesh-names.ts";
 import { isOrigin } from "../../features/host-access/ingress-rules.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { carriesIpv6 } from "../../host/devices/sysctl.ts";
 import { meshModes } from "../../ipam-crdt/genesis.ts";
 import { asHostName, isHostName } from "../../mesh/members/host-name.ts";
-import { parseToken, type Token } from "../../mesh/members/invitation.ts";
+import { type InvitationToken, parseToken } from "../../mesh/members/invitation.ts";
 import { type PreparedAdmin, parsePreparedAdmin } from "../joining/prepared-mesh.ts";
 import { readProxy } from "./proxy.ts";
-import { checkMetrics, choice, flag, integer, readIfAny, readPassword, readToken, Settings } from "./settings.ts";
+import {
+  booleanSetting,
+  checkMetrics,
+  choice,
+  integerSetting,
+  readIfAny,
+  readPassword,
+  readToken,
+  Settings,
+} from "./settings.ts";
 
 export type LogLevel = "debug" | "info" | "warn" | "error";
 
@@ -114,17 +123,17 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
   const mode = settings.given("mode");
   const identity = settings.given("identity");
   const logFile = settings.get("log-file");
-  const open = flag(settings.get("open"));
+  const open = booleanSetting(settings.get("open"));
   const { join, preparedAdmin } = checkToken(settings.given("join"));
   const { password, warnings } = readPassword(settings.given("password-file"), sources.environment["WEAVE_PASSWORD"]);
   const { proxy, warnings: proxyWarnings } = readProxy(settings, sources.environment);
   if (open && password !== undefined)
     throw invalidSetting("open", "a mesh is either open or has a password; remove one of the two settings");
-  const ipv6 = flag(settings.get("ipv6"));
+  const ipv6 = booleanSetting(settings.get("ipv6"));
   const mtu = mtuOf(settings.get("mtu"));
   if (ipv6 && (mode?.value === "routed" || (mtu !== "auto" && !carriesIpv6(mtu))))
     throw invalidSetting("ipv6", "IPv6 needs a bridged mesh, an MTU of at least 1280 and a kernel with IPv6");
-  const isNode = role !== undefined || flag(settings.get("expect-policy"));
+  const isNode = role !== undefined || booleanSetting(settings.get("expect-policy"));
   if (join?.range && !isNode)
     throw invalidSetting(
       "join",
@@ -163,15 +172,15 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     /** Whether the user set `name`. If false, `name` comes from the machine's host name or the Node's name. */
     isNameGiven: settings.given("name") !== undefined,
     restartWindowMs,
-    port: integer(settings.get("port"), 1, 65_535),
+    port: integerSetting(settings.get("port"), 1, 65_535),
     /** A second TCP port for control connections. */
-    tlsPort: tlsPort && integer(tlsPort, 1, 65_535),
+    tlsPort: tlsPort && integerSetting(tlsPort, 1, 65_535),
     /** The MTU of containers' interfaces; `auto`: derived from the underlay. */
     mtu,
     fastPath: checkFastPath(settings.get("fast-path")),
     /** The rate limit for relayed unicast, in kilobits per second. 0 turns relaying off; undefined means no limit. */
     relayKbits: checkRelay(settings.get("relay")),
-    discovery: flag(settings.get("peer-discovery")),
+    discovery: booleanSetting(settings.get("peer-discovery")),
     connectionLimit: connectionLimitOf(settings.get("conn-limit")),
     /** The address at which metrics are served. Undefined if they are not served. */
     metricsAt: checkMetrics(settings.get("metrics-address")),
@@ -190,9 +199,9 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     /** The cluster's DNS domain, if the agent offers the cluster's Services to other hosts. */
     offeredDomain: checkOffer(settings.given("offer-services"), role?.value),
     /** Pods wait until the Kubernetes agent has sent their policies. */
-    expectPolicy: flag(settings.get("expect-policy")) || role?.value === "primary",
+    expectPolicy: booleanSetting(settings.get("expect-policy")) || role?.value === "primary",
     /** Whether to ask the home router for a port mapping. */
-    mapsPort: flag(settings.get("port-mapping")),
+    mapsPort: booleanSetting(settings.get("port-mapping")),
     /**
      * Whether this host is a Kubernetes node. A node takes no address for itself except that of its pods' gateway, and
      * the CNI configuration alone chooses the IP families of its pods.
@@ -207,9 +216,9 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
     serviceRange: checkServiceRange(settings.get("service-range")),
     floodFilter: choice(settings.get("flood-filter"), ["nftables", "xdp", "off"]),
     /** Whether the host counts which addresses exchange traffic. */
-    countFlows: flag(settings.get("flows")),
+    countFlows: booleanSetting(settings.get("flows")),
     /** Whether the router defers the starts that dockerd makes at its own start, to keep the containers' addresses. */
-    defersStarts: flag(settings.get("deferred-starts")),
+    defersStarts: booleanSetting(settings.get("deferred-starts")),
     proxy,
     /** Problems that do not prevent the launch. */
     warnings: [...warnings, ...proxyWarnings] as readonly string[],
@@ -239,7 +248,7 @@ function checkOffer(setting: Setting | undefined, role: string | undefined): str
 function checkDns(settings: Settings): NamesOptions {
   const domain = settings.get("dns-domain");
   const at = settings.given("dns-listen-address");
-  const name = nameOf(domain.value);
+  const name = normalizeDnsName(domain.value);
   if (name === undefined || name.startsWith("*"))
     throw invalidSetting("dns-domain", `${domain.value} is not a valid domain, such as weave.internal`);
   const listenAt = at === undefined || at.value === "" ? [] : at.value.split(",");
@@ -250,7 +259,7 @@ function checkDns(settings: Settings): NamesOptions {
   return {
     domain: name,
     ttl: dnsTtlSeconds,
-    listenAt: flag(settings.get("dns")) ? [...new Set([linkLocalAddress, ...listenAt])] : [],
+    listenAt: booleanSetting(settings.get("dns")) ? [...new Set([linkLocalAddress, ...listenAt])] : [],
   };
 }
 
@@ -280,7 +289,10 @@ export function checkTarget(target: string): void {
   );
 }
 
-function checkToken(setting: Setting | undefined): { readonly join?: Token; readonly preparedAdmin?: PreparedAdmin } {
+function checkToken(setting: Setting | undefined): {
+  readonly join?: InvitationToken;
+  readonly preparedAdmin?: PreparedAdmin;
+} {
   if (setting === undefined) return {};
   const text = readToken(setting);
   // An empty file is no error: the Kubernetes controller writes an empty token while its Secret is lost.
@@ -396,9 +408,9 @@ function checkPath({ value: path, source }: Setting): string {
 
 /** Parses `--conn-limit`, where 0 means no limit. A limit of 1 is refused: hosts would form pairs, not a mesh. */
 function connectionLimitOf(setting: Setting): number {
-  return setting.value === "0" ? 0 : integer(setting, 2, 100_000);
+  return setting.value === "0" ? 0 : integerSetting(setting, 2, 100_000);
 }
 
 function mtuOf(setting: Setting): number | "auto" {
-  return setting.value === "auto" ? "auto" : integer(setting, 576, 9_000);
+  return setting.value === "auto" ? "auto" : integerSetting(setting, 576, 9_000);
 }

@@ -2,7 +2,7 @@
 import { isAbsolute } from "node:path";
 import { invalidSetting } from "../../api/config-file.ts";
 import { type HttpProxy, invalidProxy, parseProxy, proxyEnvironment } from "../../base/proxy.ts";
-import { readSecret, type Settings } from "./settings.ts";
+import { readPasswordFile, type Settings } from "./settings.ts";
 
 /** @throws CONFIG_INVALID, CONFIG_FILE_UNREADABLE */
 export function readProxy(
@@ -17,7 +17,7 @@ export function readProxy(
     const proxy = parseProxy(inherited.url ?? "", bypass);
     return { proxy, warnings: inherited.url && !proxy ? [`HTTPS_PROXY is ignored: ${invalidProxy}`] : [] };
   }
-  const file = isAbsolute(setting.value) ? readSecret(setting) : undefined;
+  const file = isAbsolute(setting.value) ? readPasswordFile(setting) : undefined;
   const proxy = parseProxy(file?.secret ?? setting.value, bypass);
   if (proxy === undefined) throw invalidSetting(setting.source, invalidProxy);
   if (file === undefined && proxy.credentials !== undefined)

@@ -46,12 +46,12 @@ export function readPassword(file: Setting | undefined, fromEnvironment: string 
     if (fromEnvironment === undefined || fromEnvironment === "") return { password: undefined, warnings: [] };
     return { password: checkPassword(fromEnvironment, "WEAVE_PASSWORD"), warnings: [] };
   }
-  const { secret, warnings } = readSecret(file);
+  const { secret, warnings } = readPasswordFile(file);
   return { password: checkPassword(secret, file.source, file.value), warnings };
 }
 
 /** The first line of a file that holds a password. @throws CONFIG_FILE_UNREADABLE */
-export function readSecret({ value: path, source }: Setting): {
+export function readPasswordFile({ value: path, source }: Setting): {
   readonly secret: string;
   readonly warnings: readonly string[];
 } {
@@ -120,13 +120,13 @@ function unreadable(path: string, source: string, cause: unknown): Error {
   );
 }
 
-export function integer(setting: Setting, least: number, most: number): number {
+export function integerSetting(setting: Setting, least: number, most: number): number {
   const value = /^\d{1,9}$/.test(setting.value) ? Number(setting.value) : Number.NaN;
   if (value >= least && value <= most) return value;
   throw invalidSetting(setting.source, `${setting.value} is not a whole number from ${least} to ${most}`);
 }
 
-export function flag(setting: Setting): boolean {
+export function booleanSetting(setting: Setting): boolean {
   return choice(setting, ["true", "false"]) === "true";
 }
 

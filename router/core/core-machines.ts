@@ -5,7 +5,7 @@
 import { hostLabels } from "../../api/host-label.ts";
 import { formatCidr } from "../../base/address.ts";
 import { type HostId, keyBytes, type PeerKey } from "../../base/host-id.ts";
-import { hostIdOf, identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity, hostIdOf } from "../../crypto/identity.ts";
 import { DatapathControl } from "../../datapath/control.ts";
 import { Gossip } from "../../gossip/gossip.ts";
 import { gossipDefaults } from "../../gossip/gossip-types.ts";
@@ -33,7 +33,7 @@ export const unicastChannels = {
   survey: "survey",
 } as const;
 
-export type Machines = Readonly<ReturnType<typeof machinesOf>>;
+export type Machines = Readonly<ReturnType<typeof createMachines>>;
 
 export type MachineName = Exclude<keyof Machines, "self" | "idOf">;
 export type OutputOf<Name extends MachineName> = ReturnType<Machines[Name]["step"]>[number];
@@ -42,7 +42,7 @@ export type OutputOf<Name extends MachineName> = ReturnType<Machines[Name]["step
  * The input type of each receiver of inner messages. The shell is the code that does the I/O. A message to `shell`
  * becomes an output at once, and one to `shell-later` only after all messages queued before it have been processed.
  */
-export type Inputs = { readonly [Name in MachineName]: Parameters<Machines[Name]["step"]>[1] } & {
+export type MachineInputs = { readonly [Name in MachineName]: Parameters<Machines[Name]["step"]>[1] } & {
   readonly [Name in "shell" | "shell-later"]: RouterOutput;
 };
 
@@ -51,12 +51,12 @@ export type Inputs = { readonly [Name in MachineName]: Parameters<Machines[Name]
  * is answered after the receiver has processed the input.
  */
 export type InnerMessage = {
-  [To in keyof Inputs]: { readonly to: To; readonly input: Inputs[To]; readonly request?: number };
-}[keyof Inputs];
+  [To in keyof MachineInputs]: { readonly to: To; readonly input: MachineInputs[To]; readonly request?: number };
+}[keyof MachineInputs];
 
-export function machinesOf(deps: RouterDeps, options: RouterOptions) {
+export function createMachines(deps: RouterDeps, options: RouterOptions) {
   const { crypto, random, durable, decodeCache } = deps;
-  const identity = identityOf(crypto, options.identitySeed);
+  const identity = deriveIdentity(crypto, options.identitySeed);
   const clockAheadMs = (peer: PeerKey): number | undefined => mesh.clockAheadMs(peer);
   const isLive = (host: PeerKey): boolean => {
     const peer = mesh.view.peers.get(host);

@@ -4,7 +4,7 @@
  */
 import { newIdentityRemedy } from "../../base/remedies.ts";
 import type { GossipStatus } from "../../gossip/gossip-types.ts";
-import { needsAdmin } from "../../gossip/shared-values.ts";
+import { isAdminOnlyName } from "../../gossip/shared-values.ts";
 import type { IpamReply } from "../../ipam-crdt/ipam-types.ts";
 import type { MembersRequest, MembersStatus } from "../../mesh/members/members-types.ts";
 import { exclusionOf } from "../status/exclusion.ts";
@@ -94,7 +94,7 @@ export function replyIfFenced({ mesh }: Machines, { kind }: RouterRequest): Ipam
  */
 export function replyIfCatchingUp({ preparedWait }: Machines, body: RouterRequest): IpamReply | undefined {
   if (!preparedWait.isWaiting) return undefined;
-  const signs = body.kind === "share" ? needsAdmin(body.name) : isAboutMembers(body) && body.kind !== "accept-key";
+  const signs = body.kind === "share" ? isAdminOnlyName(body.name) : isAboutMembers(body) && body.kind !== "accept-key";
   const status = signs ? preparedWait.status() : undefined;
   return status && { ok: false, code: "NOT_AN_ADMIN", message: preparedWaitText(status) };
 }

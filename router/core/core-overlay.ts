@@ -8,10 +8,10 @@
 import { type Endpoint, parseHostPort } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { isIp } from "../../base/ip.ts";
-import { isDatagramLink, isTunnelLink } from "../../base/link-address.ts";
+import { isDatagramLink, isTunnelLinkAddress } from "../../base/link-address.ts";
 import type { DatapathInput, OverlayPeer } from "../../datapath/datapath-types.ts";
 import type { GrantedNetwork } from "../../mesh/members/terms.ts";
-import type { PeerView, TopologyView } from "../../mesh/mesh-types.ts";
+import type { MeshPeerView, TopologyView } from "../../mesh/mesh-types.ts";
 import { isPresent } from "../../mesh/topology-view.ts";
 
 export type OverlayInput = Extract<DatapathInput, { readonly kind: "overlay" }>;
@@ -62,8 +62,8 @@ export function controlEndpoints(view: TopologyView): readonly Endpoint[] {
  */
 export function tunnelledPeers({ peers, self }: TopologyView): ReadonlySet<PeerKey> {
   const own = new Map(peers.get(self)?.connections.map((link) => [link.peer, [link]]));
-  const isGuessed = (peer: PeerView) =>
-    (own.get(peer.key) ?? peer.connections).every(({ remote }) => isTunnelLink(remote));
+  const isGuessed = (peer: MeshPeerView) =>
+    (own.get(peer.key) ?? peer.connections).every(({ remote }) => isTunnelLinkAddress(remote));
   return new Set([...peers.values()].filter(isGuessed).map(({ key }) => key));
 }
 
@@ -72,10 +72,10 @@ export function tunnelledPeers({ peers, self }: TopologyView): ReadonlySet<PeerK
  * first, so that frames go directly as soon as it answers at its address in the topology.
  */
 function overlayPeer(
-  peer: PeerView,
+  peer: MeshPeerView,
   routes: readonly PeerKey[],
   networks?: readonly number[],
-  link?: PeerView["connections"][number],
+  link?: MeshPeerView["connections"][number],
 ): OverlayPeer {
   const { key, id, shortId, underlay, stale, isSelective } = peer;
   const isFirst = routes[0] === key;

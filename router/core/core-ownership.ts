@@ -48,7 +48,7 @@ export function affectsPublishedPorts(name: string, self: PeerKey, rights: Right
   return rights !== undefined && rights.clients.length > 0 && returnRoutePages.keyOf(name)?.host === self;
 }
 
-export function ownershipOf(
+export function routedOwnershipOf(
   { members }: Machines,
   users: AddressUsers,
   { separate, ...rights }: Rights,

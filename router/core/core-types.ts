@@ -8,7 +8,12 @@ import type { Crypto } from "../../crypto/crypto.ts";
 import type { DatapathInput, DatapathOptions, DatapathOutput } from "../../datapath/datapath-types.ts";
 import type { ToProcess } from "../../datapath/process-messages.ts";
 import type { DecodeCache } from "../../gossip/decode-cache.ts";
-import type { Named, SharedValuesDeps, SharedValuesInput, SharedValuesOutput } from "../../gossip/shared-values.ts";
+import type {
+  NameAndValue,
+  SharedValuesDeps,
+  SharedValuesInput,
+  SharedValuesOutput,
+} from "../../gossip/shared-values.ts";
 import type {
   AppliedInput,
   AppliedOutput,
@@ -43,7 +48,7 @@ export interface RouterDeps {
 /** The part of `SharedValue` (features/shared-value.ts) that the core needs. */
 interface ValueKind {
   readonly declaration: { readonly isCache?: true };
-  itemsIn(change: Named, stored: readonly Named[]): number;
+  itemsIn(change: NameAndValue, stored: readonly NameAndValue[]): number;
 }
 
 /** The options of all machines, without those that `core-machines.ts` derives. Defaults live in `config.ts`. */

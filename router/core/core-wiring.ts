@@ -5,7 +5,7 @@ import type { MeshInput } from "../../mesh/mesh-types.ts";
 import {
   channels,
   type InnerMessage,
-  type Inputs,
+  type MachineInputs,
   type MachineName,
   type Machines,
   type OutputOf,
@@ -16,7 +16,7 @@ import type { RouterInput, RouterOutput } from "./core-types.ts";
 
 /** The route of one kind of message: the receivers that take it unchanged, or a function that translates it. */
 type Wire<Message> =
-  | readonly { [To in keyof Inputs]: [Message] extends [Inputs[To]] ? To : never }[keyof Inputs][]
+  | readonly { [To in keyof MachineInputs]: [Message] extends [MachineInputs[To]] ? To : never }[keyof MachineInputs][]
   | ((message: Message, machines: Machines) => readonly InnerMessage[]);
 
 /** A table of wires by message kind. Every kind needs an entry, except those of `Unlisted`, which have a default. */

@@ -7,10 +7,10 @@ import { testVariants } from "../../base/testing/variants.ts";
 import { ownershipMessage } from "../../datapath/ownership-table.ts";
 import { numberOf } from "../../features/networks/network.ts";
 import { approvalsIn, routeApprovals } from "../../features/subnet-routes/approval.ts";
-import { rangeOf } from "../../ipam-crdt/range.ts";
+import { rangeOfCidr } from "../../ipam-crdt/range.ts";
 import { type GrantedNetwork, noTerms } from "../../mesh/members/terms.ts";
 import type { Machines } from "./core-machines.ts";
-import { affectsPublishedPorts, affectsRights, ownershipOf, rightsOf } from "./core-ownership.ts";
+import { affectsPublishedPorts, affectsRights, rightsOf, routedOwnershipOf } from "./core-ownership.ts";
 import { isWithinNetworks } from "./shared-values.ts";
 
 const keys = { SELF: "a", ROBOT: "b", GATEWAY: "c" };
@@ -43,10 +43,10 @@ function derive({ networks, first, second }: typeof mesh) {
       termsOf: (host: PeerKey) => (host === robot ? { ...noTerms, networks } : noTerms),
     },
   } as unknown as Machines;
-  const blocks = [{ ...rangeOf(range), hosts: [robot] }];
+  const blocks = [{ ...rangeOfCidr(range), hosts: [robot] }];
   const users = { range, ipv6Prefix: new Uint8Array(12), blocks, floating: new Map() };
   const rights = rightsOf(machines, users);
-  return { rights, table: ownershipMessage(self, ownershipOf(machines, users, rights)) };
+  return { rights, table: ownershipMessage(self, routedOwnershipOf(machines, users, rights)) };
 }
 
 /** The rows of the table that have the address. */

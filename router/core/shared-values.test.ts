@@ -4,16 +4,16 @@ import { expect, test } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import { seededRandom } from "../../base/random.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { numberOf } from "../../features/networks/network.ts";
-import { contentOf, valuesDomain } from "../../gossip/shared-values.ts";
+import { encodeValueRecord, valuesDomain } from "../../gossip/shared-values.ts";
 import { encodeRecords, signRecord } from "../../gossip/signed-record.ts";
 import { encodeCredentials } from "../../mesh/members/credentials.ts";
 import { invitationKeys, signInvitation } from "../../mesh/members/invitation.ts";
 import { readConfig } from "../config/config.ts";
 import { coreOptions } from "../config/core-options.ts";
-import { machinesOf } from "./core-machines.ts";
+import { createMachines } from "./core-machines.ts";
 import { isWithinNetworks, validateValue } from "./shared-values.ts";
 
 const [robots, db] = [numberOf("robots"), numberOf("db")];
@@ -21,10 +21,10 @@ const subnet = "10.40.0.0/20";
 
 /** Whether the admin's router stores the value of a host that it confined to `robots`. */
 function isStored(kind: string, content: unknown, isConfined = true): boolean {
-  const [found, robot] = [1, 2].map((fill) => identityOf(crypto, new Uint8Array(32).fill(fill)));
+  const [found, robot] = [1, 2].map((fill) => deriveIdentity(crypto, new Uint8Array(32).fill(fill)));
   const config = readConfig({ arguments: [], environment: {}, file: "/dev/null" });
   const durable = { get: () => undefined, keys: () => [] };
-  const { members, values } = machinesOf(
+  const { members, values } = createMachines(
     { crypto, random: seededRandom(1), durable, isWithinNetworks },
     coreOptions(config, new Uint8Array(32), 1_400, { found, unixMs: 1_000 }),
   );
@@ -38,7 +38,7 @@ function isStored(kind: string, content: unknown, isConfined = true): boolean {
   members.step(0, { kind: "credentials", peer: robot!.key, name: "robot", credentials });
 
   const named = { name: `${robot!.key}/${kind}`, value: Buffer.from(JSON.stringify(content)) };
-  const record = signRecord(crypto, robot!, valuesDomain, { epoch: 0, version: 1, content: contentOf(named) });
+  const record = signRecord(crypto, robot!, valuesDomain, { epoch: 0, version: 1, content: encodeValueRecord(named) });
   values.step(0, { kind: "merge", payload: encodeRecords([record]) });
   return values.get(named.name) !== undefined;
 }

@@ -25,12 +25,12 @@ import type { SharedValue } from "../../features/shared-value.ts";
 import { announcements } from "../../features/subnet-routes/announcement.ts";
 import { routeApprovals, useApprovals } from "../../features/subnet-routes/approval.ts";
 import { grants } from "../../features/subnet-routes/offers.ts";
-import { needsAdmin } from "../../gossip/shared-values.ts";
+import { isAdminOnlyName } from "../../gossip/shared-values.ts";
 import type { GrantedNetwork } from "../../mesh/members/terms.ts";
 
 type Kind = Pick<SharedValue<string, unknown>, "declaration" | "keyOf" | "read" | "itemsIn">;
 
-export const kinds: readonly Kind[] = [
+export const sharedValueKinds: readonly Kind[] = [
   recordPages,
   nameApprovals,
   hostAddresses,
@@ -57,11 +57,11 @@ export const kinds: readonly Kind[] = [
 ];
 
 /** Returns undefined if this release does not know the value's kind. */
-export const kindOf = (name: string) => kinds.find((kind) => kind.keyOf(name) !== undefined);
+export const kindOf = (name: string) => sharedValueKinds.find((kind) => kind.keyOf(name) !== undefined);
 
 /** Returns the kind of restriction that a shared value is, or undefined if it restricts nothing. */
 export function restrictionKindOf(name: string): RestrictionKind | undefined {
-  return needsAdmin(name) ? kindOf(name)?.declaration.restricts : undefined;
+  return isAdminOnlyName(name) ? kindOf(name)?.declaration.restricts : undefined;
 }
 
 /** Parses and checks a shared value in the same way as its feature. @throws any error if it must not be stored */

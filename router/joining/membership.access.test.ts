@@ -8,7 +8,7 @@ import type { DurableWrite } from "../../base/machine.ts";
 import { seededRandom } from "../../base/random.ts";
 import type { SqliteStore } from "../../base/store.ts";
 import { testVariants } from "../../base/testing/variants.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { realCrypto } from "../../crypto/primitives.ts";
 import { genesisKey } from "../../ipam-crdt/replica.ts";
 import { openKeyOf } from "../../mesh/members/password.ts";
@@ -156,7 +156,7 @@ function launchPrepared({ file, hasAdminsKey, stored }: PreparedLaunch): string 
   const written: string[] = [];
   const write = (writes: readonly DurableWrite[]) => written.push(...writes.map(({ key }) => key));
   const store = { ...storeOf({ stored }), write } as unknown as SqliteStore;
-  const self = hasAdminsKey ? identityOf(realCrypto, admin.seed).key : keys.other;
+  const self = hasAdminsKey ? deriveIdentity(realCrypto, admin.seed).key : keys.other;
   try {
     storePreparedMesh({ preparedAdmin } as RouterConfig, store, self);
   } catch (error) {

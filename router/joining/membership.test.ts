@@ -1,7 +1,7 @@
 /** Which launch options get a host into a mesh. */
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { realCrypto } from "../../crypto/primitives.ts";
 import { genesisKey } from "../../ipam-crdt/replica.ts";
 import { MemberRecords } from "../../mesh/members/member-records.ts";
@@ -22,7 +22,7 @@ test("after new recovery phrases a host starts with its old token, and refuses t
   const stored = new Map<string, Uint8Array | undefined>();
   const store = { get: (key: string) => stored.get(key), keys: () => [...stored.keys()] };
   const keyOf = (digit: string) => digit.repeat(64) as PeerKey;
-  const identity = identityOf(realCrypto, new Uint8Array(32));
+  const identity = deriveIdentity(realCrypto, new Uint8Array(32));
   const meshes = ["a", "b", "c"].map((digit) => MemberRecords.empty(realCrypto, identity, keyOf(digit)));
   for (const [at, mesh] of meshes.entries())
     for (const { key, value } of mesh.writesReplacing(meshes[at - 1])) stored.set(key, value);

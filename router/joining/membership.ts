@@ -3,7 +3,7 @@ import { apiError } from "../../api/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { DurableState } from "../../base/machine.ts";
 import type { SqliteStore } from "../../base/store.ts";
-import { type Identity, identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity, type Identity } from "../../crypto/identity.ts";
 import { realCrypto, stretchPassword, systemRandom } from "../../crypto/primitives.ts";
 import { genesisKey } from "../../ipam-crdt/replica.ts";
 import { storedRecoveryKey, wasReplaced } from "../../mesh/members/member-records.ts";
@@ -62,7 +62,7 @@ export function membershipOf(config: RouterConfig, store: DurableState): RouterO
  */
 export function storePreparedMesh({ preparedAdmin }: RouterConfig, store: SqliteStore, self: PeerKey): void {
   if (!preparedAdmin) return;
-  if (identityOf(realCrypto, preparedAdmin.seed).key !== self)
+  if (deriveIdentity(realCrypto, preparedAdmin.seed).key !== self)
     throw invalid("this host has another key than the admin in the file. Remove its state with `weave reset` first");
   if (storedRecoveryKey(store) !== undefined) return;
   const writes = firstStoreOf(realCrypto, preparedAdmin);

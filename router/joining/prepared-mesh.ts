@@ -15,14 +15,14 @@ import type { Random } from "../../base/random.ts";
 import { encodeAs } from "../../base/wire-fields.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { Identity } from "../../crypto/identity.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { encodeRecords } from "../../gossip/signed-record.ts";
 import { decodeGenesis, type Genesis, newGenesis } from "../../ipam-crdt/genesis.ts";
 import { alignedBlocks } from "../../ipam-crdt/range.ts";
 import { versionStep } from "../../ipam-crdt/record.ts";
 import { genesisKey } from "../../ipam-crdt/replica.ts";
 import { Ring } from "../../ipam-crdt/ring.ts";
-import { invitationKeys, type Token, tokenSecretBytes } from "../../mesh/members/invitation.ts";
+import { type InvitationToken, invitationKeys, tokenSecretBytes } from "../../mesh/members/invitation.ts";
 import { MemberRecords } from "../../mesh/members/member-records.ts";
 import { Members } from "../../mesh/members/members.ts";
 import { preparedWaitWrite } from "../../mesh/members/prepared-wait.ts";
@@ -54,13 +54,13 @@ export interface PreparedMesh {
   readonly phrase: string;
   /** The secrets and records of each admin, in the order of `MeshPlan.admins`. */
   readonly admins: readonly PreparedAdmin[];
-  readonly token: Token;
+  readonly token: InvitationToken;
 }
 
 /** Creates the keys and signed records of a new mesh. The first admin signs the invitation and the ring's records. */
 export function prepareMesh(crypto: Crypto, random: Random, plan: MeshPlan): PreparedMesh {
   const { phrase, recoveryKey } = newRecoveryPhrase(crypto, random);
-  const admins = plan.admins.map(({ name }) => ({ name, identity: identityOf(crypto, random.bytes(32)) }));
+  const admins = plan.admins.map(({ name }) => ({ name, identity: deriveIdentity(crypto, random.bytes(32)) }));
   const first = admins[0]?.identity as Identity;
   const preparedAt = Math.floor(plan.unixMs / 1_000);
   const secret = random.bytes(tokenSecretBytes);
@@ -100,7 +100,7 @@ export function prepareMesh(crypto: Crypto, random: Random, plan: MeshPlan): Pre
  * Returns the first content of an admin's store, to be written in one transaction. Undefined if a record is damaged.
  */
 export function firstStoreOf(crypto: Crypto, admin: PreparedAdmin): readonly DurableWrite[] | undefined {
-  const identity = identityOf(crypto, admin.seed);
+  const identity = deriveIdentity(crypto, admin.seed);
   const mesh = MemberRecords.empty(crypto, identity, admin.recoveryKey);
   const memberChanges = mesh.merge(0, admin.memberRecords);
   const genesis = decodeGenesis(crypto, admin.genesis);

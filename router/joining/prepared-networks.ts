@@ -8,7 +8,7 @@ import type { Identity } from "../../crypto/identity.ts";
 import { declarations } from "../../features/networks/declaration.ts";
 import { chooseSubnet, isNetworkName, numberOf } from "../../features/networks/network.ts";
 import { SharedValues } from "../../gossip/shared-values.ts";
-import { rangeOf } from "../../ipam-crdt/range.ts";
+import { rangeOfCidr } from "../../ipam-crdt/range.ts";
 import type { GrantedNetwork } from "../../mesh/members/terms.ts";
 
 /** Chooses the subnets of networks with distinct names, as a router would. @throws API_REQUEST_INVALID */
@@ -21,7 +21,7 @@ export function planNetworks(names: readonly string[], range: Cidr): readonly Gr
     const number = numberOf(name);
     const twin = networks.find((network) => network.number === number);
     if (twin) throw refusal(`it would have the same number as ${twin.name}. Choose another name`);
-    const taken = networks.filter(isSeparate).map(({ subnet }) => rangeOf(subnet));
+    const taken = networks.filter(isSeparate).map(({ subnet }) => rangeOfCidr(subnet));
     // A grant of the default network is written as 0.0.0.0/0.
     const subnet = number === 0 ? { address: 0, prefixLength: 0 } : chooseSubnet(name, range, taken, []);
     if (!subnet) throw refusal(`${formatCidr(range)} has no room for its subnet. Use a larger --ipalloc-range`);

@@ -3,7 +3,7 @@
  * must not take the places of the flows between containers. This file does no I/O.
  */
 import type { FlowEndView, MapFlowView } from "../../api/mesh-map.ts";
-import { listed } from "../../features/flows/flow-view.ts";
+import { selectFlows } from "../../features/flows/flow-view.ts";
 import { workloadOf } from "./workload.ts";
 
 /**
@@ -47,9 +47,9 @@ function chosen(flows: readonly MapFlowView[], limit: number): readonly MapFlowV
   const { denied = [], passed = [] } = Object.groupBy(ranked, ({ verdict }) =>
     verdict === "denied" ? verdict : "passed",
   );
-  const kept = listed([...passed, ...denied], room);
+  const kept = selectFlows([...passed, ...denied], room);
   const others = [...inside, ...sumsOf(outside.filter((flow) => !kept.includes(flow)))].toSorted(busiestFirst);
-  return [...kept, ...listed(pairsInTurns(others), limit - kept.length)].toSorted(busiestFirst);
+  return [...kept, ...selectFlows(pairsInTurns(others), limit - kept.length)].toSorted(busiestFirst);
 }
 
 /**

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Handlers } from "../../api/routes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Description } from "../../gossip/survey/description.ts";
+import type { HostDescription } from "../../gossip/survey/description.ts";
 import { askingMsPerHost } from "../../gossip/survey/questions.ts";
 import type { SurveyStatus } from "../../gossip/survey/survey-types.ts";
 import type { Overview } from "../status/overview.ts";
@@ -25,7 +25,7 @@ export interface SurveyParts {
 }
 
 interface Parts extends SurveyParts {
-  describeSelf(): Promise<Description>;
+  describeSelf(): Promise<HostDescription>;
 }
 
 const pollMs: Millis = 100;
@@ -79,7 +79,7 @@ export function hostsHandlers(parts: Parts): Pick<Handlers, "GET /v1/hosts" | "G
   };
 }
 
-async function descriptionsSince(parts: Parts, since: Millis): Promise<(host: PeerKey) => Description | undefined> {
+async function descriptionsSince(parts: Parts, since: Millis): Promise<(host: PeerKey) => HostDescription | undefined> {
   const all = new Map(parts.survey().descriptions);
   all.set(parts.drive.status().mesh.key, { at: since, description: await parts.describeSelf() });
   return (host) => {

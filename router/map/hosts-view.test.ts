@@ -1,7 +1,7 @@
 /** The row of a host whose router does not answer, or lies. */
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
-import type { Description } from "../../gossip/survey/description.ts";
+import type { HostDescription } from "../../gossip/survey/description.ts";
 import { AddressOwners } from "../../ipam-crdt/address-owners.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import { hostsView } from "./hosts-view.ts";
@@ -34,7 +34,7 @@ test.each([
     { start: 0x0a20_0000, end: 0x0a20_0100, owners: [key] },
     { start: 0x0a20_0100, end: 0x0a28_0000, owners: ["home" as PeerKey] },
   ]);
-  const said = { address, paths: [] } as unknown as Description;
+  const said = { address, paths: [] } as unknown as HostDescription;
   const connected = { ...overview, hosts: () => [{ ...host, downSince: null }] };
   const withRing = { ...status, ipam: { ...status.ipam, addressOwners } };
   expect(hostsView(withRing, () => said, connected, { silent: [], unproven: [] })).toMatchObject([{ address: shown }]);

@@ -4,16 +4,16 @@ import { type HostPath, pathTo, unmeasured } from "../../api/host-path.ts";
 import { type HostView, shownVersion } from "../../api/hosts.ts";
 import { formatIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import type { Description } from "../../gossip/survey/description.ts";
+import type { HostDescription } from "../../gossip/survey/description.ts";
 import type { Overview, OverviewHost } from "../status/overview.ts";
 import type { RouterStatus } from "../status/router-status.ts";
-import { datapathPeerView, namesIn } from "../status/status-view.ts";
+import { datapathPeerView, hostNamesIn } from "../status/status-view.ts";
 import { dependentPairs } from "./dependent-pairs.ts";
 
 /** Returns a function that gives the path to a peer of the datapath. */
 export function pathsIn(status: RouterStatus): (peer: RouterStatus["datapath"]["peers"][number]) => HostPath {
   const { datapath } = status;
-  const named = namesIn(status);
+  const named = hostNamesIn(status);
   return (peer) => pathTo(datapathPeerView(peer, datapath, { now: datapath.asOf, fastPath: null }, named));
 }
 
@@ -24,7 +24,7 @@ export function pathsIn(status: RouterStatus): (peer: RouterStatus["datapath"]["
  */
 export function hostsView(
   status: RouterStatus,
-  descriptionOf: (host: PeerKey) => Description | undefined,
+  descriptionOf: (host: PeerKey) => HostDescription | undefined,
   overview: Pick<Overview, "hosts" | "containers">,
   { silent, unproven }: Readonly<Record<"silent" | "unproven", readonly PeerKey[]>>,
 ): readonly HostView[] {
@@ -63,7 +63,7 @@ export function hostsView(
 }
 
 /** Returns the address that a host reports, unless the ring says that it belongs to another host or to none. */
-function verifiedAddressOf({ ipam }: RouterStatus, host: PeerKey, said: Description | undefined): string | null {
+function verifiedAddressOf({ ipam }: RouterStatus, host: PeerKey, said: HostDescription | undefined): string | null {
   const address = said?.address ? formatIpv4(said.address) : null;
   return address !== null && ipam.addressOwners?.isOwner(host, address) ? address : null;
 }
@@ -75,7 +75,7 @@ function verifiedAddressOf({ ipam }: RouterStatus, host: PeerKey, said: Descript
  */
 function dependentsIn(
   status: RouterStatus,
-  descriptionOf: (host: PeerKey) => Description | undefined,
+  descriptionOf: (host: PeerKey) => HostDescription | undefined,
   hosts: readonly OverviewHost[],
 ): (host: PeerKey) => HostView["dependents"] {
   const { peers, key: self } = status.mesh;
@@ -96,7 +96,7 @@ function dependentsIn(
   for (const peer of status.datapath.peers) if (pathOf(peer).path === "direct") join(self, peer.key);
   const described = [...neighbours.keys()].filter((key) => descriptionOf(key) !== undefined);
   const found = dependentPairs({ neighbours, relays: (key) => !peers.get(key)?.isStub }, described);
-  const named = namesIn(status);
+  const named = hostNamesIn(status);
   return (host) => {
     const { count = 0, pairs = [] } = found.get(host) ?? {};
     return { count, pairs: pairs.map((pair) => pair.map((key) => named(key).id)) };

@@ -1,7 +1,7 @@
 /** The map's view of hosts with and without a description. */
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
-import type { Description } from "../../gossip/survey/description.ts";
+import type { HostDescription } from "../../gossip/survey/description.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import { mapView } from "./map-view.ts";
 import { SelfDescription } from "./self-description.ts";
@@ -63,7 +63,7 @@ test("the map has all hosts, what they said and how old that is, with containers
     lastMs: 3,
     verdict: "allowed",
   } as const;
-  const said: Description = {
+  const said: HostDescription = {
     version: "9",
     cutOff: [],
     paths: [],

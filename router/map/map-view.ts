@@ -7,10 +7,10 @@ import type { MapFlowView, MapHostView, MappedContainerView, MapView, Protection
 import { formatEndpoint, formatIpv4 } from "../../base/address.ts";
 import type { Millis } from "../../base/time.ts";
 import type { DirectoryView } from "../../features/containers/directory.ts";
-import { listed } from "../../features/flows/flow-view.ts";
-import type { Description } from "../../gossip/survey/description.ts";
+import { selectFlows } from "../../features/flows/flow-view.ts";
+import type { HostDescription } from "../../gossip/survey/description.ts";
 import type { SurveyStatus } from "../../gossip/survey/survey-types.ts";
-import type { PeerView } from "../../mesh/mesh-types.ts";
+import type { MeshPeerView } from "../../mesh/mesh-types.ts";
 import type { Overview, OverviewHost } from "../status/overview.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import { pairsInTurns } from "./folded-flows.ts";
@@ -22,7 +22,7 @@ export interface MapFacts {
   /** The current time on the monotonic clock of the router's state machines. */
   readonly now: Millis;
   /** Undefined if this host could not describe itself. */
-  readonly own: Description | undefined;
+  readonly own: HostDescription | undefined;
   readonly descriptions: SurveyStatus["descriptions"];
   readonly overview: Pick<Overview, "hosts" | "containers">;
   readonly directory: Pick<DirectoryView, "of">;
@@ -33,7 +33,7 @@ export interface MapFacts {
 /** A host's id, with that host's description of itself. */
 interface Report {
   readonly host: string;
-  readonly description: Description;
+  readonly description: HostDescription;
 }
 
 /** The maximum number of flows on the map. */
@@ -80,7 +80,7 @@ export function mapView(status: RouterStatus, facts: MapFacts): MapView {
 
 function containersOf(
   host: OverviewHost,
-  said: Description | undefined,
+  said: HostDescription | undefined,
   facts: MapFacts,
 ): readonly MappedContainerView[] {
   const entries = Map.groupBy(
@@ -126,7 +126,7 @@ function flowsIn(reports: readonly Report[], status: RouterStatus): readonly Map
     const isNews = !flows.has(key) || (flows.get(key)?.verdict === "unknown" && verdict === "allowed");
     if (isNews && [from.host, to.host, status.mesh.id].includes(host)) flows.set(key, flow);
   }
-  const kept = new Set(listed(pairsInTurns([...flows.values()]), listedMax));
+  const kept = new Set(selectFlows(pairsInTurns([...flows.values()]), listedMax));
   return [...flows.values()].filter((flow) => kept.has(flow));
 }
 
@@ -142,7 +142,7 @@ const nothingSaid = {
 };
 
 /** Returns a host's state on the map. A peer whose router is down but may be restarting is `stale`, not yet `away`. */
-function stateOf(peer: PeerView | undefined): MapHostView["state"] {
+function stateOf(peer: MeshPeerView | undefined): MapHostView["state"] {
   if (peer?.stale) return "stale";
   return peer?.reachable ? "reachable" : "away";
 }

@@ -6,7 +6,7 @@ import { fallBackTo } from "../../base/ignored-errors.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import type { DirectoryView } from "../../features/containers/directory.ts";
-import type { Description } from "../../gossip/survey/description.ts";
+import type { HostDescription } from "../../gossip/survey/description.ts";
 import type { SurveyInput, SurveyStatus } from "../../gossip/survey/survey-types.ts";
 import type { RouterStatus } from "../status/router-status.ts";
 import { type MapFacts, mapView } from "./map-view.ts";
@@ -31,7 +31,7 @@ const evaluatedAtOnce = 100;
 export function meshMap(parts: MapParts) {
   const { overview, directory } = parts;
   const self = new SelfDescription();
-  const describeSelf = async (): Promise<Description> => {
+  const describeSelf = async (): Promise<HostDescription> => {
     const facts = await parts.facts();
     return self.describe(parts.status(), parts.now(), facts);
   };

@@ -1,14 +1,16 @@
 /** The ports that this host publishes, by Docker's `-p` and by `weave publish`, as the map shows them. Pure. */
 import type { MapPortView } from "../../api/mesh-map.ts";
 import type { PublicationView } from "../../api/publish.ts";
-import { addressesOn, type EndpointRow, idOf } from "../../features/containers/endpoint-row.ts";
+import { addressesOn, type EndpointRow, visibleContainerId } from "../../features/containers/endpoint-row.ts";
 
 export function publishedPorts(
   rows: readonly EndpointRow[],
   publications: readonly Pick<PublicationView, "name" | "hostPorts" | "ports" | "target" | "problem">[],
 ): readonly MapPortView[] {
   // Read only the first row of each container, because each of its rows lists all its published ports.
-  const ofDocker = Array.from(Map.groupBy(rows, idOf).values(), ([row]) => (row ? portsOf(row) : [])).flat();
+  const ofDocker = Array.from(Map.groupBy(rows, visibleContainerId).values(), ([row]) =>
+    row ? portsOf(row) : [],
+  ).flat();
   const ofWeave = publications.map(({ name, hostPorts, ports, target = null, problem }) => {
     return { address: null, hostPorts, ports, name, target, dead: problem !== undefined };
   });

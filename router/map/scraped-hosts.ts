@@ -4,10 +4,10 @@
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Description } from "../../gossip/survey/description.ts";
+import type { HostDescription } from "../../gossip/survey/description.ts";
 import { askHosts, type SurveyParts } from "./hosts-handlers.ts";
 
-export type OwnReport = Pick<Description, "version" | "warningCounts" | "published" | "traffic" | "cutOff">;
+export type OwnReport = Pick<HostDescription, "version" | "warningCounts" | "published" | "traffic" | "cutOff">;
 
 /**
  * How long a host's description is used for scrapes. Querying 1,000 hosts takes 25 seconds, and a scrape must not wait

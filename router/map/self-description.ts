@@ -4,13 +4,13 @@ import { pathTo } from "../../api/host-path.ts";
 import type { MapPathView } from "../../api/mesh-map.ts";
 import { version } from "../../api/version.ts";
 import type { Millis } from "../../base/time.ts";
-import type { Description } from "../../gossip/survey/description.ts";
+import type { HostDescription } from "../../gossip/survey/description.ts";
 import type { RouterStatus } from "../status/router-status.ts";
-import { datapathPeerView, namesIn, type ShellFacts } from "../status/status-view.ts";
+import { datapathPeerView, hostNamesIn, type ShellFacts } from "../status/status-view.ts";
 
 export type SelfFacts = Pick<ShellFacts, "fastPath"> &
   Pick<
-    Description,
+    HostDescription,
     "warnings" | "warningCounts" | "address" | "exposed" | "ready" | "traffic" | "cutOff" | "published" | "flows"
   >;
 
@@ -33,8 +33,8 @@ export class SelfDescription {
   /** Recent readings of the probe counters, oldest first. Only the first may be older than `countingMs.wanted`. */
   #readings: readonly Reading[] = [];
 
-  describe(status: RouterStatus, now: Millis, facts: SelfFacts): Description {
-    const named = namesIn(status);
+  describe(status: RouterStatus, now: Millis, facts: SelfFacts): HostDescription {
+    const named = hostNamesIn(status);
     const peers = status.datapath.peers.map((peer) => {
       const { path } = peer;
       const via = path.kind === "relay" ? named(path.via).id : null;

@@ -15,13 +15,13 @@ import { type Endpoint, formatEndpoint } from "../../base/address.ts";
 import { isLoopback } from "../../base/ip.ts";
 import { type Metric, withReading } from "../../base/metric.ts";
 import { metrics } from "./metrics.ts";
-import type { Reading } from "./reading.ts";
+import type { MetricsReading } from "./reading.ts";
 
 // Not `import`, which would eagerly load all the module's dependencies: 13 MB and 50 ms (decision 0007).
 const { createServer } = process.getBuiltinModule("node:http");
 
 export interface MetricsSources {
-  readonly reading: () => Promise<Reading>;
+  readonly reading: () => Promise<MetricsReading>;
   readonly ready: () => Promise<ReadyView>;
 }
 
@@ -100,7 +100,7 @@ function send(response: ServerResponse, status: number, type: string, text: stri
 }
 
 /** The text of a scrape (exposition format 0.0.4 of Prometheus), and its content type. */
-export function metricsText(reading: Reading): { readonly type: string; readonly text: string } {
+export function metricsText(reading: MetricsReading): { readonly type: string; readonly text: string } {
   const text = [...withReading(metrics, reading), ...reading.features].map(metricText).join("");
   return { type: "text/plain; version=0.0.4; charset=utf-8", text };
 }

@@ -10,8 +10,8 @@ import { namesMetrics } from "../../features/dns/metrics.ts";
 import { policyMetrics, rulesMax } from "../../features/policy/metrics.ts";
 import { metrics } from "./metrics.ts";
 import { metricsText, serveMetrics } from "./metrics-server.ts";
-import { peersMax } from "./peer-metrics.ts";
-import type { Reading } from "./reading.ts";
+import { peersWithMetricsMax } from "./peer-metrics.ts";
+import type { MetricsReading } from "./reading.ts";
 
 const peerView = (number: number): DatapathPeerView => ({
   id: `02:00:00:00:00:${String(number).padStart(2, "0")}`,
@@ -39,7 +39,7 @@ const peerView = (number: number): DatapathPeerView => ({
   candidates: [{ path: "sleeve", state: "in-use", why: "", blocked: null, ...unmeasured, rttMicros: 250, loss: 0.25 }],
 });
 
-function reading(peers: readonly DatapathPeerView[]): Reading {
+function reading(peers: readonly DatapathPeerView[]): MetricsReading {
   const status = {
     router: { version: "1.2.3", uptimeMs: 1_500, encryption: true, fenced: null, warnings: [] },
     peers: [],
@@ -98,9 +98,11 @@ test("a scrape has the numbers in base units, with reasons and directions as lab
 });
 
 test("the peers with most traffic have series, and the others are counted", () => {
-  const { text } = metricsText(reading(Array.from({ length: peersMax + 5 }, (_, at) => peerView(at))));
-  expect(text.split("\n").filter((line) => line.startsWith("weave_peer_rtt_seconds{"))).toHaveLength(peersMax);
-  expect(text).toContain(`name="h${peersMax + 4}"`);
+  const { text } = metricsText(reading(Array.from({ length: peersWithMetricsMax + 5 }, (_, at) => peerView(at))));
+  expect(text.split("\n").filter((line) => line.startsWith("weave_peer_rtt_seconds{"))).toHaveLength(
+    peersWithMetricsMax,
+  );
+  expect(text).toContain(`name="h${peersWithMetricsMax + 4}"`);
   expect(text).not.toContain('name="h0"');
   expect(text).toContain("weave_peers_omitted 5");
 });
@@ -112,7 +114,7 @@ test("a name of any text stays within its quotes", () => {
 
 const inForce = { state: "in-force", problem: null } as const;
 
-function policyReading(rules: number, state: PolicyStateView = inForce): Reading {
+function policyReading(rules: number, state: PolicyStateView = inForce): MetricsReading {
   const policy = (name: string, pods: readonly string[]): PolicyView => ({
     namespace: "shop",
     name,
@@ -133,7 +135,7 @@ function policyReading(rules: number, state: PolicyStateView = inForce): Reading
     features: withReading(policyMetrics, { policy: { ...state, dropped: { egress: null, ingress: 5 }, policies } }),
   };
 }
-const policyLines = (of: Reading) =>
+const policyLines = (of: MetricsReading) =>
   metricsText(of)
     .text.split("\n")
     .filter((line) => line.startsWith("weave_policy_"));

@@ -4,7 +4,7 @@
  * (seconds, bytes), and counters end in `_total`. A counter restarts at zero with the process that counts it.
  *
  * The number of series is bounded. Each member and each container in `--metrics-scope` has a few. Series for paths
- * exist only for the `peersMax` peers with the most traffic (`weave_peers_omitted` counts the rest), and those for
+ * exist only for the `peersWithMetricsMax` peers with the most traffic (`weave_peers_omitted` counts the rest), and those for
  * policy rules have a similar limit. Reasons and event names come from fixed lists.
  */
 
@@ -23,14 +23,14 @@ import {
 } from "../../base/metric.ts";
 import { overviewMetrics } from "./overview-metrics.ts";
 import { peerMetrics } from "./peer-metrics.ts";
-import type { Reading } from "./reading.ts";
+import type { MetricsReading } from "./reading.ts";
 
 const connectionStates = ["connecting", "pending", "established", "retrying", "failed", "stale", "not-needed"];
 const ipamStates = ["idle", "awaiting-ring", "confirming", "ready", "quarantined", "unconfirmed", "left"];
 /** The datapath's counters that have a metric of their own, and so are left out of `datapath_events_total`. */
 const namedTotals = new Set(["bytesFromTap", "bytesToTap", "bytesIn", "bytesOut"]);
 
-export const metrics: readonly Metric<Reading>[] = [
+export const metrics: readonly Metric<MetricsReading>[] = [
   gauge("build_info", "Always 1; the version is in the label.", ["version"], ({ status }) => [
     [1, { version: status.router.version }],
   ]),

@@ -8,15 +8,15 @@ import { shownVersion } from "../../api/hosts.ts";
 import { parseIp } from "../../base/ip.ts";
 import { bothWays, counter, gauge, type Metric, type Sample, seconds, singleGauge } from "../../base/metric.ts";
 import { printable } from "../../base/printable.ts";
-import type { HostDetails, Reading } from "./reading.ts";
+import type { HostDetails, MetricsReading } from "./reading.ts";
 
-type Host = Reading["hosts"][number];
+type Host = MetricsReading["hosts"][number];
 
 /** The length at which a container's name is truncated. The directory of containers has the same limit. */
 const nameBytesMax = 253;
 const portsPattern = /^\d{1,5}(-\d{1,5})?\/(tcp|udp|sctp)$/;
 
-export const overviewMetrics: readonly Metric<Reading>[] = [
+export const overviewMetrics: readonly Metric<MetricsReading>[] = [
   singleGauge("ephemeral", "1 on an ephemeral host; absent on others.", (reading) =>
     ownHost(reading)?.ephemeral ? 1 : null,
   ),
@@ -77,7 +77,7 @@ export const overviewMetrics: readonly Metric<Reading>[] = [
   ),
 ];
 
-function ownHost({ status, hosts }: Reading): Host | undefined {
+function ownHost({ status, hosts }: MetricsReading): Host | undefined {
   return hosts.find(({ id }) => id === status.router.id);
 }
 
@@ -86,7 +86,7 @@ function rolesOf({ ephemeral, confined }: Host) {
 }
 
 /** Returns a gauge with one series for each member except this host. */
-function hostGauge(name: string, help: string, read: (host: Host) => number | null): Metric<Reading> {
+function hostGauge(name: string, help: string, read: (host: Host) => number | null): Metric<MetricsReading> {
   return gauge(name, help, ["peer", "name", "ephemeral", "confined"], ({ status, hosts }) =>
     hosts
       .filter(({ id }) => id !== status.router.id)
@@ -98,7 +98,7 @@ function hostGauge(name: string, help: string, read: (host: Host) => number | nu
  * Returns a reader that collects the samples of each host in `--metrics-scope`, and adds the label `host`. It removes
  * duplicates, because a host may report an item twice and Prometheus refuses a repeated series.
  */
-function inScope(read: (details: HostDetails, host: Host) => readonly Sample[]): Metric<Reading>["read"] {
+function inScope(read: (details: HostDetails, host: Host) => readonly Sample[]): Metric<MetricsReading>["read"] {
   return ({ hosts }) => {
     const label = hostLabels(hosts);
     return hosts.flatMap((host) => {

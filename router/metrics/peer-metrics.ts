@@ -1,5 +1,5 @@
 /**
- * The metrics of each peer. Series exist for the `peersMax` peers with the most traffic; one gauge counts the rest.
+ * The metrics of each peer. Series exist for the `peersWithMetricsMax` peers with the most traffic; one gauge counts the rest.
  */
 import { pathTo } from "../../api/host-path.ts";
 import type { DatapathPeerView, StatusView } from "../../api/status.ts";
@@ -13,15 +13,15 @@ import {
   type Sample,
   singleGauge,
 } from "../../base/metric.ts";
-import type { Reading } from "./reading.ts";
+import type { MetricsReading } from "./reading.ts";
 
-export const peersMax = 256;
+export const peersWithMetricsMax = 256;
 
 const paths = ["direct", "relayed", "tcp", "idle", "unreachable"];
 const peerGauge = perPeer(gauge);
 const peerCounter = perPeer(counter);
 
-export const peerMetrics: readonly Metric<Reading>[] = [
+export const peerMetrics: readonly Metric<MetricsReading>[] = [
   peerGauge("peer_path", `1 for the path to the peer, as in weave status: ${paths.join(", ")}.`, ["path"], (peer) =>
     paths.map((path) => [Number(pathTo(peer).path === path), { path }]),
   ),
@@ -65,7 +65,7 @@ export const peerMetrics: readonly Metric<Reading>[] = [
     byReason(dropsIn(peer.drops)),
   ),
   singleGauge("peers_omitted", "Peers left out of the weave_peer_* metrics because there are too many.", ({ status }) =>
-    Math.max(0, status.datapath.peers.length - peersMax),
+    Math.max(0, status.datapath.peers.length - peersWithMetricsMax),
   ),
 ];
 
@@ -73,7 +73,7 @@ export const peerMetrics: readonly Metric<Reading>[] = [
  * Wraps `gauge` or `counter`, so that it defines a metric with one or more series for each peer. Each series gets the
  * labels `peer` and `name`, followed by the metric's own labels.
  */
-function perPeer(metric: typeof gauge<Reading>) {
+function perPeer(metric: typeof gauge<MetricsReading>) {
   return (name: string, help: string, labels: readonly string[], read: (peer: DatapathPeerView) => readonly Sample[]) =>
     metric(name, help, ["peer", "name", ...labels], ({ status }) =>
       shownPeers(status).flatMap((peer) =>
@@ -85,5 +85,7 @@ function perPeer(metric: typeof gauge<Reading>) {
 function shownPeers({ datapath }: StatusView): readonly DatapathPeerView[] {
   const traffic = (peer: DatapathPeerView) =>
     peer.bytesIn + peer.bytesOut + (peer.fast?.bytesIn ?? 0) + (peer.fast?.bytesOut ?? 0);
-  return datapath.peers.toSorted((a, b) => traffic(b) - traffic(a) || (a.id < b.id ? -1 : 1)).slice(0, peersMax);
+  return datapath.peers
+    .toSorted((a, b) => traffic(b) - traffic(a) || (a.id < b.id ? -1 : 1))
+    .slice(0, peersWithMetricsMax);
 }

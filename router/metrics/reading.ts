@@ -12,7 +12,7 @@ export interface HostDetails extends Pick<HostContainersView, "containers" | "pu
 }
 
 /** One snapshot, taken at a scrape. */
-export interface Reading {
+export interface MetricsReading {
   readonly status: StatusView;
   readonly ready: ReadyView;
   /** All members of the mesh. Only the hosts in `--metrics-scope` have `details`. */

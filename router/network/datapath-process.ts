@@ -78,7 +78,7 @@ function assertPortUnused(port: number): void {
 }
 
 /** The options and the environment of the router's process. */
-export interface Surroundings {
+export interface ProcessEnvironment {
   readonly config: RouterConfig;
   readonly paths: RunPaths;
   readonly log: RouterLog;
@@ -87,7 +87,7 @@ export interface Surroundings {
 
 /** Starts and watches the datapath process for this configuration. */
 export function superviseProcess(
-  { config, paths, log, environment }: Surroundings,
+  { config, paths, log, environment }: ProcessEnvironment,
   underlayMtu: number,
   fastPath: boolean,
   feed: Drive<unknown>["feed"],

@@ -33,7 +33,7 @@ export function gateFeature(
   kernel: Reconciler,
   restorePolicies: () => Promise<void>,
 ): Feature {
-  const judged = () => judgedAddresses(endpoints.all(), rangesOf(ipam()));
+  const judged = () => filteredAddresses(endpoints.all(), rangesOf(ipam()));
   const deletedDevices = controllers.add({
     name: "the list of devices that lack a BPF program",
     warningKind: "protection",
@@ -77,7 +77,10 @@ export function gateFeature(
  * Returns a function that tells whether weave's firewall rules apply to the connections of an address. `ranges` are the
  * mesh's address ranges, as prefixes.
  */
-export function judgedAddresses(rows: readonly Attachment[], ranges: readonly string[]): (address: string) => boolean {
+export function filteredAddresses(
+  rows: readonly Attachment[],
+  ranges: readonly string[],
+): (address: string) => boolean {
   const own = new Set(rows.flatMap((row) => [...addressesOn(row), ...(row.egressInterface?.addresses ?? [])]));
   // Skip the prefix /0, which lets a container that acts as a router use any source address. It would also match the
   // host's own connections.

@@ -22,14 +22,14 @@ import { controlEndpoints } from "../core/core-overlay.ts";
 import type { RouterCore } from "../core.ts";
 import type { Drive } from "../drive.ts";
 import type { FeatureList } from "../feature-list.ts";
-import { type Surroundings, superviseProcess } from "./datapath-process.ts";
+import { type ProcessEnvironment, superviseProcess } from "./datapath-process.ts";
 import type { Nat64 } from "./nat64.ts";
 import { type HostDevices, HostNetwork } from "./network.ts";
 import { NetworkPorts } from "./network-ports.ts";
 import type { PrivateAddresses } from "./private-addresses.ts";
 import { probeCeilingFor } from "./underlay.ts";
 
-interface PacketPathParts extends Surroundings {
+interface PacketPathParts extends ProcessEnvironment {
   readonly kernel: Kernel;
   readonly controllers: Pick<Controllers, "add">;
   readonly barrier: Pick<Barrier, "track">;
@@ -49,7 +49,7 @@ interface PacketPathParts extends Surroundings {
 }
 
 /** Creates and connects the parts that move packets. It starts none of them: `launch.ts` does, in the right order. */
-export function packetPathOf(parts: PacketPathParts) {
+export function createPacketPath(parts: PacketPathParts) {
   const { config, paths, log, kernel, controllers, barrier, core, driver, list, report, settings, network } = parts;
   const { nat64 } = parts;
   const floodFilter = new FloodFilter({ kernel, controllers, event: report }, config.floodFilter, settings);

@@ -40,7 +40,7 @@ export interface Running {
   readonly paths: RunPaths;
 }
 
-export interface Ends {
+export interface ShutdownActions {
   /** Ends only the router, for a restart, an upgrade or a shutdown. The datapath process keeps forwarding. */
   interrupt(signal?: NodeJS.Signals): Promise<void>;
   stop(): Promise<void>;
@@ -56,7 +56,7 @@ const handOverMsMax = 30_000;
 const endMsMax = 30_000;
 
 /** Returns the functions that end the router. `exit` must end the process; it is called after the API has closed. */
-export function endsOf(running: Running, exit: () => void): Ends {
+export function endsOf(running: Running, exit: () => void): ShutdownActions {
   let ending: Promise<void> | undefined;
   const finish = () => {
     void running.closeApi().then(exit, exit);

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { runPaths } from "../../api/paths.ts";
 import { assertSameRole, recordRole } from "./role.ts";
-import { openStateDirectory, type Role, removeState, roles } from "./state-dir.ts";
+import { openStateDirectory, type ProcessRole, removeState, roles } from "./state-dir.ts";
 
 let folder = "";
 beforeEach(() => {
@@ -14,17 +14,17 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
 const paths = () => runPaths({ WEAVE_RUN_DIR: folder });
-const configOf = (role: Role) => ({
+const configOf = (role: ProcessRole) => ({
   kubernetes: role === "host" ? undefined : role,
   stateDirectory: `${folder}/state`,
 });
 
-function openState(role: Role, machineId = "first"): void {
+function openState(role: ProcessRole, machineId = "first"): void {
   const machine = { "machine-id": machineId };
   using _state = openStateDirectory({ path: `${folder}/state`, machine, identity: "keep", role });
 }
 
-function acceptedRoles(): readonly Role[] {
+function acceptedRoles(): readonly ProcessRole[] {
   return roles.filter((role) => {
     try {
       assertSameRole(configOf(role), paths());

@@ -8,11 +8,11 @@ import type { RunPaths } from "../../api/paths.ts";
 import { placeFile } from "../../host/files/place-file.ts";
 import { readText } from "../../host/files/text-file.ts";
 import type { RouterConfig } from "../config/config.ts";
-import { type Role, roles, storedRole } from "./state-dir.ts";
+import { type ProcessRole, roles, storedRole } from "./state-dir.ts";
 
 type RoleConfig = Pick<RouterConfig, "kubernetes" | "stateDirectory">;
 
-export function roleOf({ kubernetes }: Pick<RouterConfig, "kubernetes">): Role {
+export function roleOf({ kubernetes }: Pick<RouterConfig, "kubernetes">): ProcessRole {
   return kubernetes ?? "host";
 }
 
@@ -47,7 +47,7 @@ export function recordRole(config: RoleConfig, paths: RunPaths): void {
 }
 
 /** Returns the error for a launch in the wrong role. `directory` is where the router found the other role. */
-function otherRole(found: Role, wanted: Role, directory: string): Error {
+function otherRole(found: ProcessRole, wanted: ProcessRole, directory: string): Error {
   const refusal = (text: string) => apiError("STATE_OTHER_ROLE", text, { role: found, wanted, directory });
   if (found === "host")
     return refusal(

@@ -36,7 +36,7 @@ export function announceReady(paths: RunPaths): void {
  * Removes the PID file when this router ends, unless the next router has already overwritten it. Leaves the API socket:
  * this router's socket vanished when its server closed, so any socket there belongs to the next router.
  */
-export function withdraw(paths: RunPaths): void {
+export function removePidFile(paths: RunPaths): void {
   if (Number(readText(paths.routerPid)) === process.pid) rmSync(paths.routerPid, { force: true });
 }
 

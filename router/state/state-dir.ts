@@ -26,7 +26,7 @@ import { readText } from "../../host/files/text-file.ts";
 
 /** A host's roles. `host` means that the router runs without `--kubernetes`; the others are that flag's values. */
 export const roles = ["host", "primary", "secondary"] as const;
-export type Role = (typeof roles)[number];
+export type ProcessRole = (typeof roles)[number];
 
 export interface StateDirectory extends Disposable {
   /** Ed25519 seed, 32 bytes. */
@@ -43,7 +43,7 @@ export interface OpenStateOptions {
   /** Whether to keep the identity or make a new one if the directory is from another machine. Undefined refuses. */
   readonly identity: "keep" | "new" | undefined;
   /** The role to store with a new identity. An existing identity keeps its role. */
-  readonly role: Role;
+  readonly role: ProcessRole;
   /** The 32-byte seed for a new identity. If undefined, the seed is random. */
   readonly seed?: Uint8Array | undefined;
 }
@@ -119,7 +119,7 @@ export function checkIdentity(path: string, machine: HardwareFacts): void {
  * Returns the stored role, or undefined if no router has used the directory yet.
  * @throws STATE_UNUSABLE, STATE_CORRUPT
  */
-export function storedRole(path: string): Role | undefined {
+export function storedRole(path: string): ProcessRole | undefined {
   return identityIn(path)?.role;
 }
 

@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { type Cidr, formatIpv4, parseCidr } from "../../base/address.ts";
 import { divided, takeOver } from "../../ipam-crdt/testing/started-world.ts";
 import type { World } from "../../ipam-crdt/testing/world.ts";
-import { encodeMessage } from "../../ipam-crdt/wire.ts";
+import { encodeIpamMessage } from "../../ipam-crdt/wire.ts";
 import type { MeshStatus } from "../../mesh/mesh-types.ts";
 import { explainView } from "./explain-view.ts";
 import type { RouterStatus } from "./router-status.ts";
@@ -64,7 +64,7 @@ describe("a peer", () => {
     allocated(world, 1, "web");
     const { meshId } = world.node(0).ipam?.status() ?? {};
     const records = Uint8Array.of(1, 2, 3);
-    const payload = encodeMessage(meshId, { kind: "hand-over", number: 1, records });
+    const payload = encodeIpamMessage(meshId, { kind: "hand-over", number: 1, records });
     world.step(world.node(0), { kind: "unicast", source: world.keyOf(1), payload });
     const answer = explain(world, 0, "h2");
     expect(answer.sentence).toMatch(/h2 owns 128 addresses \(50\.0% of the range, 1 in use\)/);

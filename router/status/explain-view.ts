@@ -9,24 +9,24 @@ import { toHex } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { ipOf } from "../../base/ip.ts";
 import { parseAsIpv4 } from "../../base/ipv6.ts";
-import type { AddressExplanation, ClaimExplanation, Origin } from "../../ipam-crdt/ipam-types.ts";
+import type { AddressExplanation, ClaimExplanation, OwnershipOrigin } from "../../ipam-crdt/ipam-types.ts";
 import type { Range } from "../../ipam-crdt/range.ts";
 import { isPresent } from "../../mesh/topology-view.ts";
-import { peerKeyOf } from "./peer-lookup.ts";
+import { resolvePeerKey } from "./peer-lookup.ts";
 import type { RouterStatus } from "./router-status.ts";
-import { labelsIn, namesIn } from "./status-view.ts";
+import { hostLabelsIn, hostNamesIn } from "./status-view.ts";
 
 type Shown = (key: PeerKey) => string;
 
 /** `about` is an address, with or without a prefix length, or a peer. @throws PEER_UNKNOWN, PEER_AMBIGUOUS */
 export function explainView(status: RouterStatus, about: string): ExplainView {
   const address = parseAsIpv4(status.ipam.ipv6Prefix, ipOf(about));
-  return address === undefined ? peerAnswer(status, peerKeyOf(status, about)) : addressAnswer(status, address);
+  return address === undefined ? peerAnswer(status, resolvePeerKey(status, about)) : addressAnswer(status, address);
 }
 
 function addressAnswer(status: RouterStatus, address: Ipv4): ExplainView {
   const found = status.ipam.explainAddress(address);
-  const name = labelsIn(status);
+  const name = hostLabelsIn(status);
   const { state } = found;
   return {
     sentence: addressSentence(found, status, name),
@@ -36,7 +36,7 @@ function addressAnswer(status: RouterStatus, address: Ipv4): ExplainView {
       inRange: found.inRange,
       state: state.kind,
       container: state.kind === "here" ? { id: state.owner.container, interface: state.owner.interface } : null,
-      saidUsedBy: state.kind === "elsewhere" ? state.peers.map(namesIn(status)) : [],
+      saidUsedBy: state.kind === "elsewhere" ? state.peers.map(hostNamesIn(status)) : [],
       claims: found.claims.map((claim) => claimView(claim, status)),
     },
     peer: null,
@@ -122,16 +122,16 @@ function rangeText({ start, end }: Range): string {
 }
 
 function claimView({ owner, range, origin }: ClaimExplanation, status: RouterStatus): ClaimView {
-  const name = labelsIn(status);
+  const name = hostLabelsIn(status);
   return {
-    ...namesIn(status)(owner),
+    ...hostNamesIn(status)(owner),
     self: owner === status.mesh.key,
     range: rangeText(range),
     origin: originText(origin, name),
   };
 }
 
-function originText(origin: Origin, name: Shown): string {
+function originText(origin: OwnershipOrigin, name: Shown): string {
   switch (origin.kind) {
     case "founder":
       return `${name(origin.peer)} has owned it since it founded the mesh`;
@@ -149,7 +149,7 @@ function originText(origin: Origin, name: Shown): string {
 function peerAnswer(status: RouterStatus, key: PeerKey): ExplainView {
   const { ipam, mesh, gossip } = status;
   const { ranges, addresses, used, disputed, quarantined } = ipam.explainPeer(key);
-  const name = labelsIn(status)(key);
+  const name = hostLabelsIn(status)(key);
   const otherMesh = ipam.foreignPeers.find((foreign) => foreign.key === key)?.meshId;
   const percent = ipam.owners.find((owner) => owner.key === key)?.percent ?? 0;
   const share =
@@ -172,7 +172,7 @@ function peerAnswer(status: RouterStatus, key: PeerKey): ExplainView {
         : []),
     ],
     address: null,
-    peer: { ...namesIn(status)(key), key, ranges: ranges.map(rangeText), addresses },
+    peer: { ...hostNamesIn(status)(key), key, ranges: ranges.map(rangeText), addresses },
   };
 }
 

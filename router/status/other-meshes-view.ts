@@ -8,7 +8,7 @@ import type { OtherMeshView } from "../../api/status.ts";
 import { toHex } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { abridged } from "../../base/lists.ts";
-import type { Named } from "./peer-lookup.ts";
+import type { HostWithName } from "./peer-lookup.ts";
 import type { RouterStatus } from "./router-status.ts";
 
 const hostsShownMax = 8;
@@ -24,7 +24,7 @@ const join = {
 
 export function otherMeshesView(
   { ipam, mesh, members }: RouterStatus,
-  named: (key: PeerKey) => Named,
+  named: (key: PeerKey) => HostWithName,
 ): readonly OtherMeshView[] {
   const met = [
     ...ipam.foreignPeers.map(({ key, meshId }) => ({ meshId, host: hostLabel(named(key)) })),

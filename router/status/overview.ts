@@ -15,10 +15,10 @@ import type { Feature, FeatureContext } from "../../features/feature.ts";
 import type { Networks } from "../../features/networks/host-networks.ts";
 import { bridgeOf } from "../../host/devices/network-devices.ts";
 import type { ContainerReport } from "./container-report.ts";
-import { isConnected, knownHosts, type Named } from "./peer-lookup.ts";
+import { type HostWithName, isConnected, knownHosts } from "./peer-lookup.ts";
 import type { RouterStatus } from "./router-status.ts";
 
-export interface OverviewHost extends Named {
+export interface OverviewHost extends HostWithName {
   readonly key: PeerKey;
   /** When the local router first found the listed host unreachable, in milliseconds since 1970. Null if reachable. */
   readonly downSince: number | null;

@@ -1,6 +1,6 @@
 /** Names that fit more than one host. */
 import { expect, test } from "vitest";
-import { peerKeyOf } from "./peer-lookup.ts";
+import { resolvePeerKey } from "./peer-lookup.ts";
 import type { RouterStatus } from "./router-status.ts";
 
 const host = (digit: string, name: string, state = "member") => ({
@@ -21,7 +21,7 @@ const status = {
   mesh: { key: "3".repeat(64), peers: new Map() },
   ipam: { owners: [], disputed: [] },
 } as unknown as RouterStatus;
-const found = (text: string, isEjected?: boolean) => peerKeyOf(status, text, isEjected)[0];
+const found = (text: string, isEjected?: boolean) => resolvePeerKey(status, text, isEjected)[0];
 
 test("a name means a member before an ejected host, unless the command is about ejected hosts", () => {
   expect([found("Office"), found("office", true), found("old")]).toEqual(["2", "1", "5"]);

@@ -10,7 +10,7 @@ import type { RouterStatus } from "./router-status.ts";
  * reused, so a name means an ejected host only if no member has it, or if `isEjected` asks for an ejected host.
  * @throws PEER_UNKNOWN, PEER_AMBIGUOUS
  */
-export function peerKeyOf(status: RouterStatus, peer: string, isEjected = false): PeerKey {
+export function resolvePeerKey(status: RouterStatus, peer: string, isEjected = false): PeerKey {
   const states = new Map(status.members.hosts.map((host) => [host.peer, host.state]));
   const known = Array.from(knownHosts(status), ([key, named]) => ({
     key,
@@ -23,8 +23,8 @@ export function peerKeyOf(status: RouterStatus, peer: string, isEjected = false)
 }
 
 /** All hosts that are or were members, own addresses or take part in the mesh, this host included. */
-export function knownHosts({ members, mesh, ipam }: RouterStatus): ReadonlyMap<PeerKey, Named> {
-  const known = new Map<PeerKey, Named>();
+export function knownHosts({ members, mesh, ipam }: RouterStatus): ReadonlyMap<PeerKey, HostWithName> {
+  const known = new Map<PeerKey, HostWithName>();
   for (const key of ipam.disputed.flatMap(({ claimants }) => claimants))
     known.set(key, { id: key.slice(0, keyDigitsMin), name: "" });
   for (const { key, id } of ipam.owners) known.set(key, { id, name: "" });
@@ -39,7 +39,7 @@ export function isConnected({ mesh }: RouterStatus, key: PeerKey): boolean {
   return key === mesh.key || (peer?.reachable === true && !peer.stale);
 }
 
-export interface Named {
+export interface HostWithName {
   readonly id: string;
   /** The host's name. Empty if it is unknown. */
   readonly name: string;

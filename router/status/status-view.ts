@@ -42,7 +42,7 @@ import { duplicateWarnings } from "./duplicate-warnings.ts";
 import { exclusionOf } from "./exclusion.ts";
 import { describeIpam } from "./ipam-text.ts";
 import { otherMeshesView, otherMeshWarning } from "./other-meshes-view.ts";
-import { knownHosts, type Named } from "./peer-lookup.ts";
+import { type HostWithName, knownHosts } from "./peer-lookup.ts";
 import type { RouterStatus } from "./router-status.ts";
 
 /** A stall of at least this length causes a warning, because control connections time out within seconds. */
@@ -71,7 +71,7 @@ export interface ShellFacts
 }
 
 export function statusView(status: RouterStatus, facts: ShellFacts): StatusView {
-  const named = namesIn(status);
+  const named = hostNamesIn(status);
   const known = knownHosts(status);
   const otherMeshes = otherMeshesView(status, named);
   return {
@@ -88,14 +88,14 @@ export function statusView(status: RouterStatus, facts: ShellFacts): StatusView 
 }
 
 /** Returns a lookup of a host's id and name by its key. An unknown host gets the beginning of its key as its id. */
-export function namesIn(status: RouterStatus): (key: PeerKey) => Named {
+export function hostNamesIn(status: RouterStatus): (key: PeerKey) => HostWithName {
   const known = knownHosts(status);
   return (key) => known.get(key) ?? { id: key.slice(0, 12), name: "" };
 }
 
 /** Returns a lookup of a host's label for messages: its name, with its id if another host has the same name. */
-export function labelsIn(status: RouterStatus): (key: PeerKey) => string {
-  const named = namesIn(status);
+export function hostLabelsIn(status: RouterStatus): (key: PeerKey) => string {
+  const named = hostNamesIn(status);
   const label = hostLabels([...status.mesh.peers.values(), ...status.ipam.owners.map(({ key }) => named(key))]);
   return (key) => label(named(key));
 }
@@ -115,7 +115,7 @@ export type WarningFacts = Pick<ShellFacts, "warnings" | "longestStallMs">;
 export function warningsView(
   status: RouterStatus,
   facts: WarningFacts,
-  otherMeshes: readonly OtherMeshView[] = otherMeshesView(status, namesIn(status)),
+  otherMeshes: readonly OtherMeshView[] = otherMeshesView(status, hostNamesIn(status)),
 ): Pick<StatusView["router"], "warnings" | "warningCounts"> {
   const warnings = warningsOf(status, facts, otherMeshes);
   return { warnings: warnings.map(({ text }) => text), warningCounts: countByKind(warnings) };
@@ -143,20 +143,20 @@ function warningsOf(
   if (status.values.crowding !== undefined)
     add(
       "resources",
-      `the mesh's store of names and labels is full. ${hostLabel(namesIn(status)(status.values.crowding as PeerKey))} has the most, so hosts drop its oldest ones. Remove names there, or eject it if you do not know it`,
+      `the mesh's store of names and labels is full. ${hostLabel(hostNamesIn(status)(status.values.crowding as PeerKey))} has the most, so hosts drop its oldest ones. Remove names there, or eject it if you do not know it`,
     );
   for (const host of mesh.overBudget)
     add(
       "resources",
-      `${labelsIn(status)(host)} sends more control messages than its budget allows, so this host delays them. Look for containers that restart in a loop there, or remove the host with weave host rm if you do not trust it`,
+      `${hostLabelsIn(status)(host)} sends more control messages than its budget allows, so this host delays them. Look for containers that restart in a loop there, or remove the host with weave host rm if you do not trust it`,
     );
   if (mesh.connections.some(lacksProxyLine))
     add(
       "connections",
       "the reverse proxy on this host does not report its clients' addresses, so one stranger can lock out all hosts that connect through it. Add `proxy_protocol on` in nginx, or `send-proxy` in HAProxy (docs/guides/https.md)",
     );
-  add("addresses", duplicateWarnings(ipam.duplicates(), labelsIn(status)));
-  if (ipam.takeoverAwaits.length > 0) add("addresses", takeoverWaitText(ipam.takeoverAwaits.map(labelsIn(status))));
+  add("addresses", duplicateWarnings(ipam.duplicates(), hostLabelsIn(status)));
+  if (ipam.takeoverAwaits.length > 0) add("addresses", takeoverWaitText(ipam.takeoverAwaits.map(hostLabelsIn(status))));
   const [disputed] = ipam.disputed;
   if (disputed)
     add(
@@ -207,7 +207,7 @@ function routerView(status: RouterStatus, facts: ShellFacts, otherMeshes: readon
 /** Returns warnings about invalid records. They are harmless, but the host that sends them should be checked. */
 function quarantineTexts(status: RouterStatus): readonly string[] {
   const { ipam, mesh } = status;
-  const named = namesIn(status);
+  const named = hostNamesIn(status);
   const text = (count: number, what: string, source: PeerKey | undefined) => {
     const hint =
       source === undefined ? "weave logs" : `weave ipam ${hostArgument(named(source), knownHosts(status).values())}`;
@@ -225,7 +225,7 @@ function quarantineTexts(status: RouterStatus): readonly string[] {
 const forgersShownMax = 3;
 
 function flappingTexts(status: RouterStatus): readonly string[] {
-  const label = labelsIn(status);
+  const label = hostLabelsIn(status);
   const host = (key: PeerKey | undefined) => (key === undefined ? "this host" : label(key));
   return status.datapath.flapping.map(
     ({ mac, between: [first, second] }) =>
@@ -234,7 +234,7 @@ function flappingTexts(status: RouterStatus): readonly string[] {
 }
 
 function forgeryTexts(status: RouterStatus): readonly string[] {
-  const label = labelsIn(status);
+  const label = hostLabelsIn(status);
   const texts = status.datapath.peers
     .flatMap(({ key, forgedAddress }) =>
       forgedAddress === undefined ? [] : { key, address: formatIpv4(forgedAddress) },
@@ -246,7 +246,7 @@ function forgeryTexts(status: RouterStatus): readonly string[] {
   return abridgedLines(texts, forgersShownMax, "hosts send from addresses that they do not own");
 }
 
-function peersView({ mesh }: RouterStatus, named: (key: PeerKey) => Named): PeerView[] {
+function peersView({ mesh }: RouterStatus, named: (key: PeerKey) => HostWithName): PeerView[] {
   return [...mesh.peers.values()]
     .map((peer) => ({
       id: peer.id,
@@ -265,7 +265,11 @@ function peersView({ mesh }: RouterStatus, named: (key: PeerKey) => Named): Peer
     .sort((a, b) => Number(b.self) - Number(a.self) || compare(a.name, b.name) || compare(a.id, b.id));
 }
 
-function connectionView(connection: ConnectionStatus, now: number, known: ReadonlyMap<PeerKey, Named>): ConnectionView {
+function connectionView(
+  connection: ConnectionStatus,
+  now: number,
+  known: ReadonlyMap<PeerKey, HostWithName>,
+): ConnectionView {
   const { peer, reason, failedAt } = connection;
   // Prefer the name from the known hosts. The topology soon forgets a host that is gone, and the name in the connection
   // is only the one that the host asks for.
@@ -302,7 +306,7 @@ function targetView(target: string, { connections, ejectedTargets }: RouterStatu
 
 function ipamView(
   { ipam, founding, preparedWait, mesh, members }: RouterStatus,
-  named: (key: PeerKey) => Named,
+  named: (key: PeerKey) => HostWithName,
   otherMeshes: readonly OtherMeshView[],
 ): IpamView {
   const ejected = new Set(members.hosts.filter(({ state }) => state === "ejected").map(({ peer }) => peer));
@@ -347,12 +351,16 @@ function gossipView(status: RouterStatus): GossipView {
     refused: { ring: ipam.refused },
     queueBytes: gossip.neighbours.reduce((sum, { backlogBytes }) => sum + backlogBytes, 0),
     slowNeighbours: gossip.neighbours.filter(({ slow }) => slow).length,
-    overBudget: mesh.overBudget.map(labelsIn(status)),
+    overBudget: mesh.overBudget.map(hostLabelsIn(status)),
     counters: { ...gossip.counters },
   };
 }
 
-function datapathView({ datapath }: RouterStatus, facts: ShellFacts, named: (key: PeerKey) => Named): DatapathView {
+function datapathView(
+  { datapath }: RouterStatus,
+  facts: ShellFacts,
+  named: (key: PeerKey) => HostWithName,
+): DatapathView {
   return {
     running: datapath.process !== undefined,
     pid: datapath.process?.pid ?? null,
@@ -373,7 +381,7 @@ export function datapathPeerView(
   peer: DatapathPeerStatus,
   datapath: DatapathStatus,
   facts: Pick<ShellFacts, "now" | "fastPath">,
-  named: (key: PeerKey) => Named,
+  named: (key: PeerKey) => HostWithName,
 ): DatapathPeerView {
   const { session, echoMs, framesIn, framesOut, bytesIn, bytesOut, relayed, relayedBytes, probes, probesLost, drops } =
     peer;
@@ -398,7 +406,7 @@ export function datapathPeerView(
   };
 }
 
-function pathView(candidate: PathCandidate, named: (key: PeerKey) => Named): PathView {
+function pathView(candidate: PathCandidate, named: (key: PeerKey) => HostWithName): PathView {
   const { kind, via, state, carrier, why, blocked, endpoint, device, rttMicros, loss, isSilent } = candidate;
   return {
     path: kind,

@@ -11,7 +11,7 @@ import { pathTo } from "../../api/host-path.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import type { RouterStatus } from "./router-status.ts";
-import { datapathPeerView, namesIn, reasonOf } from "./status-view.ts";
+import { datapathPeerView, hostNamesIn, reasonOf } from "./status-view.ts";
 
 interface Question {
   /** The current time on the monotonic clock of the router's state machines. */
@@ -22,7 +22,7 @@ interface Question {
 }
 
 export function traceView(status: RouterStatus, { now, host, bridgeProblem }: Question): TraceView {
-  const named = namesIn(status);
+  const named = hostNamesIn(status);
   const to = named(host);
   const name = hostLabel(to);
   const peer = status.datapath.peers.find(({ key }) => key === host);

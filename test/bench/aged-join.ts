@@ -5,7 +5,7 @@ import { DatabaseSync } from "node:sqlite";
 import { setTimeout as sleep, setImmediate as yieldToSignals } from "node:timers/promises";
 import { fromHex } from "../../base/bytes.ts";
 import { SqliteStore } from "../../base/store.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { realCrypto as crypto } from "../../crypto/primitives.ts";
 import { MemoryDisk } from "../../ipam-crdt/testing/world.ts";
 import { buildLab } from "../../weave-cli/lab/build.ts";
@@ -54,7 +54,7 @@ export async function measureAgedJoin(days: number, rounds: number, signal: Abor
 /** Plays the days that end now on a copy of the stopped admin's store, and writes the result back. */
 async function ageStore(lab: Lab, days: number, signal: AbortSignal): Promise<void> {
   const { seed } = JSON.parse(readFileSync(stateFile(lab, agedAdmin, "identity.json"), "utf8")) as { seed: string };
-  const admin = identityOf(crypto, fromHex(seed) as Uint8Array);
+  const admin = deriveIdentity(crypto, fromHex(seed) as Uint8Array);
   const real = SqliteStore.open(stateFile(lab, agedAdmin, "weave.db"));
   const store = new MemoryDisk();
   store.write(real.keys("").map((key) => ({ key, value: real.get(key) })));

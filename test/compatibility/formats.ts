@@ -8,7 +8,7 @@ import { launchOptions } from "../../api/launch-options.ts";
 import { RowSchema } from "../../features/containers/endpoint-row.ts";
 import { networkPolicySchemas } from "../../features/policy/objects/read.ts";
 import { clusterPolicySchemas } from "../../features/policy/objects/read-cluster-policy.ts";
-import { kinds } from "../../router/core/shared-values.ts";
+import { sharedValueKinds } from "../../router/core/shared-values.ts";
 import { MeshFile } from "../../weave-cli/mesh-file/schema.ts";
 
 /** By the path of a field, its type, with a question mark if it may be absent. A value of an enumeration is `PATH=VALUE`. */
@@ -60,7 +60,7 @@ function describe(schemas: Readonly<Record<string, v.GenericSchema>>): Fields {
 }
 
 export function formats(): Formats {
-  const values = kinds.map(({ declaration: { name, schema } }) => [`shared value ${name}`, schema] as const);
+  const values = sharedValueKinds.map(({ declaration: { name, schema } }) => [`shared value ${name}`, schema] as const);
   const options = launchOptions.map(({ name, value }) => [`option ${name}`, value ? "text?" : "switch?"] as const);
   return {
     featureLevel,

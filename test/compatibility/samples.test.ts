@@ -6,12 +6,12 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { seededRandom } from "../../base/random.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { realCrypto as crypto } from "../../crypto/primitives.ts";
 import { demandOf } from "../../features/levels/demands.ts";
 import { readConfig } from "../../router/config/config.ts";
 import { coreOptions } from "../../router/config/core-options.ts";
-import { machinesOf } from "../../router/core/core-machines.ts";
+import { createMachines } from "../../router/core/core-machines.ts";
 import { isWithinNetworks, kindOf, validateValue } from "../../router/core/shared-values.ts";
 
 interface Sample {
@@ -29,9 +29,9 @@ test.each(readdirSync(folder))("every record in the store of %s is still read", 
   const keys = (prefix: string) => [...stored.keys()].filter((key) => key.startsWith(prefix)).toSorted();
   const durable = { get: (key: string) => stored.get(key), keys };
   const config = readConfig({ arguments: [], environment: {}, file: "/dev/null" });
-  const { members, values, ipam } = machinesOf(
+  const { members, values, ipam } = createMachines(
     { crypto, random: seededRandom(1), durable, validateValue, isWithinNetworks, kindOf },
-    coreOptions(config, new Uint8Array(32), 1_400, { found: identityOf(crypto, new Uint8Array(32)), unixMs: 0 }),
+    coreOptions(config, new Uint8Array(32), 1_400, { found: deriveIdentity(crypto, new Uint8Array(32)), unixMs: 0 }),
   );
   const shown = members
     .status()

@@ -4,21 +4,21 @@ import { utf8Encode } from "../../base/bytes.ts";
 import { keyBytes } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
-import { type Identity, identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity, type Identity } from "../../crypto/identity.ts";
 import { realCrypto as crypto } from "../../crypto/primitives.ts";
 import { encodeRecords, signRecord } from "../../gossip/signed-record.ts";
 import { encodeContent, ringKindName } from "../../ipam-crdt/record.ts";
-import { encodeMessage } from "../../ipam-crdt/wire.ts";
+import { encodeIpamMessage } from "../../ipam-crdt/wire.ts";
 import { encodeCredentials } from "../../mesh/members/credentials.ts";
 import { handshakeSecretOf } from "../../mesh/members/member-records.ts";
 import {
   admissionOf,
   appointmentOf,
   encodeStatement,
+  type MemberStatement,
   membersKindName,
-  type Statement,
 } from "../../mesh/members/statement.ts";
-import { signRecord as signPeerRecord } from "../../mesh/peer-record.ts";
+import { signPeerRecord } from "../../mesh/peer-record.ts";
 import { deltasOf } from "../../mesh/topology.ts";
 import { credentialsBytesMax } from "../../mesh/wire.ts";
 import { readConfig } from "../../router/config/config.ts";
@@ -30,7 +30,7 @@ import { Disk } from "../simulation/durable.ts";
 import { Member } from "./member.ts";
 
 const random = seededRandom(1);
-const newIdentity = () => identityOf(crypto, random.bytes(32));
+const newIdentity = () => deriveIdentity(crypto, random.bytes(32));
 const [recoveryKey, admin, hostile, other] = [newIdentity(), newIdentity(), newIdentity(), newIdentity()];
 const range = { address: 0x0a200000, prefixLength: 12 };
 const rangeSize = 2 ** 19;
@@ -136,7 +136,7 @@ class Victim {
 }
 
 function spaceRequest({ meshId }: Victim): Uint8Array {
-  return encodeMessage(meshId, { kind: "space-request", number: 1, ...range });
+  return encodeIpamMessage(meshId, { kind: "space-request", number: 1, ...range });
 }
 
 /** Gives the whole range to each of the owners. */
@@ -147,15 +147,15 @@ function handOver({ meshId }: Victim, author: Identity, ...owners: Identity[]): 
       return signRecord(crypto, author, { kind: ringKindName, context: meshId }, { epoch: 99, version: 16, content });
     }),
   );
-  return encodeMessage(meshId, { kind: "hand-over", number: 1, records: encodeRecords(records) });
+  return encodeIpamMessage(meshId, { kind: "hand-over", number: 1, records: encodeRecords(records) });
 }
 
-function statementBy(author: Identity, statement: Statement) {
+function statementBy(author: Identity, statement: MemberStatement) {
   const domain = { kind: membersKindName, context: keyBytes(recoveryKey.key) };
   return signRecord(crypto, author, domain, { epoch: 0, version: startMs, content: encodeStatement(statement) });
 }
 
-function statementAbout({ key: peer }: Identity): Statement {
+function statementAbout({ key: peer }: Identity): MemberStatement {
   return admissionOf({ peer, name: "" }, 0);
 }
 

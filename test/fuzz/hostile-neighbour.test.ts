@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { realCrypto as crypto } from "../../crypto/primitives.ts";
 import { encodeBroadcast, encodeBroadcastFrame, encodeExchange } from "../../gossip/wire.ts";
 import { newGenesis } from "../../ipam-crdt/genesis.ts";
@@ -67,7 +67,7 @@ test("a member that never accepts its connections can hold only a few", () => {
 
 test("invalid records are held against the neighbour that sent them, but never against a broadcast's source", () => {
   const { random, router, hostile, feed } = start();
-  const victim = identityOf(crypto, random.bytes(32)).key;
+  const victim = deriveIdentity(crypto, random.bytes(32)).key;
   const invalid = Uint8Array.of(0x0a);
   const ringOf = (founder: PeerKey) => {
     const { meshId, bytes } = newGenesis(crypto, { address: 0x0a20_0000, prefixLength: 13 }, founder);

@@ -6,11 +6,11 @@
 import { utf8Encode } from "../../base/bytes.ts";
 import { type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { type Random, randomBelow } from "../../base/random.ts";
-import { type Identity, identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity, type Identity } from "../../crypto/identity.ts";
 import { realCrypto as crypto } from "../../crypto/primitives.ts";
-import { contentOf, valuesDomain } from "../../gossip/shared-values.ts";
+import { encodeValueRecord, valuesDomain } from "../../gossip/shared-values.ts";
 import { encodeRecords, signRecord as signSharedRecord } from "../../gossip/signed-record.ts";
-import { encodeMessage } from "../../gossip/survey/wire.ts";
+import { encodeSurveyMessage } from "../../gossip/survey/wire.ts";
 import { signUnicast } from "../../gossip/unicast.ts";
 import {
   decodeFrame,
@@ -19,12 +19,12 @@ import {
   encodeExchange,
   encodeUnicastFrame,
 } from "../../gossip/wire.ts";
-import { encodeMessage as encodeIpamMessage } from "../../ipam-crdt/wire.ts";
+import { encodeIpamMessage } from "../../ipam-crdt/wire.ts";
 import { FrameReader, frame } from "../../mesh/connections/framing.ts";
 import { secretProofOf } from "../../mesh/connections/secret-proof.ts";
 import { Members } from "../../mesh/members/members.ts";
 import type { SecureChannel } from "../../mesh/mesh-types.ts";
-import { signRecord } from "../../mesh/peer-record.ts";
+import { signPeerRecord } from "../../mesh/peer-record.ts";
 import {
   type Control,
   decodeControl,
@@ -61,7 +61,7 @@ export class Member {
   constructor(
     random: Random,
     password: Uint8Array | undefined,
-    identity: Identity = identityOf(crypto, random.bytes(32)),
+    identity: Identity = deriveIdentity(crypto, random.bytes(32)),
     credentials: Uint8Array = new Uint8Array(0),
   ) {
     this.#random = random;
@@ -74,7 +74,7 @@ export class Member {
 
   /** A host that makes itself an admin with the key of the mesh's password. */
   static withPassword(random: Random, password: Identity): Member {
-    const identity = identityOf(crypto, random.bytes(32));
+    const identity = deriveIdentity(crypto, random.bytes(32));
     const durable = { get: () => undefined, keys: () => [] };
     const members = new Members({ crypto, durable }, { identity, name: "hostile", password, unixMs: 1_000 });
     members.step(0, { kind: "admin-needed" });
@@ -142,7 +142,7 @@ export class Member {
   /** A value under a name that every member may write. */
   value(name: string, value: Uint8Array): Uint8Array {
     const order = { epoch: 0, version: 1 + this.#told };
-    const content = contentOf({ name, value });
+    const content = encodeValueRecord({ name, value });
     return encodeRecords([signSharedRecord(crypto, this.#identity, valuesDomain, { ...order, content })]);
   }
 
@@ -175,12 +175,12 @@ export class Member {
     return this.#peerRecord(links);
   }
 
-  #peerRecord(links: Parameters<typeof signRecord>[2]["links"]): Uint8Array {
+  #peerRecord(links: Parameters<typeof signPeerRecord>[2]["links"]): Uint8Array {
     const random = this.#random;
     const numbers = { incarnation: 1 + this.#told, version: 1 + randomBelow(random, 9) };
     const { publicKey, seed } = this.#identity;
     const content = { publicKey, name: "hostile", port, withdrawn: false, links, ...numbers };
-    const { bytes } = signRecord(crypto, seed, content);
+    const { bytes } = signPeerRecord(crypto, seed, content);
     return encodeTopologyDelta({ records: [bytes], patches: [] });
   }
 
@@ -200,7 +200,7 @@ export class Member {
     const range = { address: 0x0a200000, prefixLength: 12 };
     this.#learn("ipam", encodeIpamMessage(meshId, { kind: "space-request", number: 3, ...range }));
     const [nonce, key] = [this.#random.bytes(24), this.#random.bytes(32)];
-    this.#learn("survey", encodeMessage({ kind: "question", nonce, key }));
+    this.#learn("survey", encodeSurveyMessage({ kind: "question", nonce, key }));
     return this.send({ kind: "accept" });
   }
 

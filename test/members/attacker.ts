@@ -5,7 +5,7 @@
 import { concatBytes } from "../../base/bytes.ts";
 import { keyBytes, type PeerKey } from "../../base/host-id.ts";
 import { randomBelow } from "../../base/random.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { encodeRecords, signRecord, versionMax } from "../../gossip/signed-record.ts";
 import { type AdmissionRequest, encodeAdmissionRequest } from "../../mesh/members/credentials.ts";
@@ -16,8 +16,8 @@ import {
   changesMax,
   encodeStatement,
   type HostStatement,
+  type MemberStatement,
   membersKindName,
-  type Statement,
 } from "../../mesh/members/statement.ts";
 import { noTerms } from "../../mesh/members/terms.ts";
 import { chance, pick } from "../simulation/draw.ts";
@@ -38,7 +38,7 @@ interface Target {
 export class Attacker {
   readonly #history: Target;
   /** A host that only stolen admins ever admit. */
-  readonly accomplice: PeerKey = identityOf(crypto, new Uint8Array(32).fill(66)).key;
+  readonly accomplice: PeerKey = deriveIdentity(crypto, new Uint8Array(32).fill(66)).key;
 
   constructor(history: Target) {
     this.#history = history;
@@ -137,7 +137,7 @@ export class Attacker {
         world.deliverRequest(to, to, encodeAdmissionRequest({ ...seen, ...change }));
   }
 
-  #signed({ identity }: SimHost, statement: Statement): Uint8Array {
+  #signed({ identity }: SimHost, statement: MemberStatement): Uint8Array {
     const { world, recoveryKey } = this.#history;
     const version = pick(world.random, [1, 5, 1_000, world.nowMs - 1_000, world.nowMs, versionMax]);
     const domain = { kind: membersKindName, context: keyBytes(recoveryKey.key) };

@@ -1,7 +1,7 @@
 /** With 50 ephemeral hosts a day, the store stops growing. The full run simulates three years. */
 import { expect, test } from "vitest";
 import { maxOf } from "../../base/lists.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { MemoryDisk } from "../../ipam-crdt/testing/world.ts";
 import { Churn } from "./churn.ts";
@@ -17,10 +17,10 @@ test.for([
   { timeout: 1_800_000 },
   ({ vanishing, days }) => {
     const store = new MemoryDisk();
-    const admin = identityOf(crypto, new Uint8Array(32).fill(1));
+    const admin = deriveIdentity(crypto, new Uint8Array(32).fill(1));
     const options = { crypto, store, admin, startMs: 1_800_000_000_000, vanishing };
     // After a restart the admin places its donations at random, which is the worst case for the ring.
-    const founder = new Churn({ ...options, found: identityOf(crypto, new Uint8Array(32).fill(2)) });
+    const founder = new Churn({ ...options, found: deriveIdentity(crypto, new Uint8Array(32).fill(2)) });
     expect(founder.ipam.hasRing()).toBe(true);
     const churn = new Churn(options);
     const bytes = Array.from({ length: days }, () => {

@@ -8,12 +8,12 @@ import { keyBytes, type PeerKey } from "../../base/host-id.ts";
 import type { DurableState, DurableWrite } from "../../base/machine.ts";
 import { seededRandom } from "../../base/random.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
-import { hostIdOf, type Identity, identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity, hostIdOf, type Identity } from "../../crypto/identity.ts";
 import { decodeRecords, type Envelope, encodeRecords, openRecord, signRecord } from "../../gossip/signed-record.ts";
 import { Ipam } from "../../ipam-crdt/ipam.ts";
 import type { IpamInput } from "../../ipam-crdt/ipam-types.ts";
 import { decodeContent, encodeContent, type RingContent, ringKindName, versionStep } from "../../ipam-crdt/record.ts";
-import { decodeMessage, encodeMessage, encodeRingDelta, type KnownMessage } from "../../ipam-crdt/wire.ts";
+import { decodeIpamMessage, encodeIpamMessage, encodeRingDelta, type KnownMessage } from "../../ipam-crdt/wire.ts";
 import { type AdmissionRequest, encodeAdmissionRequest } from "../../mesh/members/credentials.ts";
 import { invitationKeys, signInvitation } from "../../mesh/members/invitation.ts";
 import { signJoinTime } from "../../mesh/members/join-time.ts";
@@ -93,7 +93,7 @@ export class Churn {
 
   #join(): Runner {
     const { crypto, startMs } = this.#options;
-    const identity = identityOf(crypto, this.#random.bytes(32));
+    const identity = deriveIdentity(crypto, this.#random.bytes(32));
     const request = {
       peer: identity.key,
       name: `runner-${identity.key.slice(0, 8)}`,
@@ -163,7 +163,7 @@ export class Churn {
   }
 
   #tell(source: PeerKey, message: KnownMessage) {
-    return this.#stepIpam({ kind: "unicast", source, payload: encodeMessage(this.#meshId, message) });
+    return this.#stepIpam({ kind: "unicast", source, payload: encodeIpamMessage(this.#meshId, message) });
   }
 
   #stepMembers(input: MembersInput): void {
@@ -176,7 +176,7 @@ export class Churn {
     return this.ipam.step(this.#now, input).flatMap((output) => {
       if (output.kind === "persist") this.#options.store.write(output.writes);
       if (output.kind === "mesh") this.#meshId = output.meshId;
-      const decoded = output.kind === "unicast" ? decodeMessage(output.payload) : undefined;
+      const decoded = output.kind === "unicast" ? decodeIpamMessage(output.payload) : undefined;
       return decoded?.ok ? [decoded.value.message] : [];
     });
   }

@@ -5,7 +5,7 @@
 
 import { usesMax } from "../../api/defaults.ts";
 import { randomBelow, seededRandom } from "../../base/random.ts";
-import { type Identity, identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity, type Identity } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { invitationKeys } from "../../mesh/members/invitation.ts";
 import { noTerms, type Terms } from "../../mesh/members/terms.ts";
@@ -32,7 +32,7 @@ interface Confinement {
 
 export class History {
   readonly world: SimWorld;
-  readonly recoveryKey: Identity = identityOf(crypto, new Uint8Array(32).fill(99));
+  readonly recoveryKey: Identity = deriveIdentity(crypto, new Uint8Array(32).fill(99));
   readonly tickets: Ticket[] = [];
   readonly audit = new TokenAudit(this.tickets, (text) => this.world.notices.has(text));
   readonly attacker: Attacker;

@@ -1,6 +1,6 @@
 /** A host of the simulation of membership: one machine, its disk and its clock. It may crash between two outputs. */
 import type { PeerKey } from "../../base/host-id.ts";
-import { type Identity, identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity, type Identity } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import { Members } from "../../mesh/members/members.ts";
 import type { MembersInput, MembersOptions, MembersOutput, MembersRequest } from "../../mesh/members/members-types.ts";
@@ -27,7 +27,7 @@ export class SimHost {
   constructor(number: number, options: Partial<MembersOptions>, send: (host: SimHost, output: Sent) => void) {
     const seed = new Uint8Array(32).fill(1);
     new DataView(seed.buffer).setUint32(0, number);
-    this.identity = identityOf(crypto, seed);
+    this.identity = deriveIdentity(crypto, seed);
     this.name = options.name ?? `h${number}`;
     this.#options = options;
     this.#send = send;

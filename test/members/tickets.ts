@@ -1,12 +1,12 @@
 /** Invitations as their users know them, and the terms that the histories draw from. */
 import type { PeerKey } from "../../base/host-id.ts";
-import type { Token } from "../../mesh/members/invitation.ts";
+import type { InvitationToken } from "../../mesh/members/invitation.ts";
 import type { UnsignedNotice } from "../../mesh/members/notice.ts";
 import type { Terms } from "../../mesh/members/terms.ts";
 import type { SimHost } from "./sim-host.ts";
 
 export interface Ticket {
-  readonly token: Token;
+  readonly token: InvitationToken;
   /** The public key of the invitation. */
   readonly key: PeerKey;
   readonly issuer: SimHost;

@@ -101,7 +101,7 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
     "#recover: cancelled.length > 0 -> true": "Signs the same list of invitations again.",
   },
   "mesh/members/clusters.ts": {
-    'clusterNameRefusal: refused( "CLUSTER_NAME_TAKEN", `the cluster ${cluster} has an invitati… -> true': result,
+    'clusterNameRefusal: changeRefused( "CLUSTER_NAME_TAKEN", `the cluster ${cluster} has an in… -> true': result,
   },
   "router/map/map-access.ts": {
     "admits: !Number.isSafeInteger(end) -> false":
@@ -237,7 +237,7 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
     "#find: this.#keptRevision !== this.#index.revision.get() -> true": shortcut,
   },
   "features/policy/mesh-objects.ts": {
-    'podOf: (asPod ? name?.replace(`${asPod.namespace}/`, "") : name) || id -> true': result,
+    'buildPodObject: (asPod ? name?.replace(`${asPod.namespace}/`, "") : name) || id -> true': result,
   },
   "mesh/members/succession.ts": {
     "successionOf: !isAboutHost(record.value) -> false":

@@ -7,7 +7,7 @@ import { hostOwner } from "../../features/containers/owners.ts";
 import { a, b, MemoryMesh, rowOf } from "../../features/containers/testing/memory-mesh.ts";
 import { Compiler } from "../../features/policy/compiler/compile.ts";
 import { wholeOf } from "../../features/policy/compiler/rule-set.ts";
-import { MemberAddresses } from "../../features/policy/member-addresses.ts";
+import { PolicyMemberAddresses } from "../../features/policy/member-addresses.ts";
 import { MeshObjects, uidOf } from "../../features/policy/mesh-objects.ts";
 import { Objects } from "../../features/policy/objects/objects.ts";
 import { endsMeant } from "../../features/policy/policy-view.ts";
@@ -52,7 +52,7 @@ async function guardedDatabase(first: Facts) {
   const [here, there] = [mesh.launch(a), mesh.launch(b)];
   const [objects, compiler] = [new Objects("mesh", () => members.all()), new Compiler()];
   const hosts = () => [{ peer: b, name: facts.name, terms: { cluster: facts.isNode ? "shop" : undefined } }];
-  const members = new MemberAddresses(
+  const members = new PolicyMemberAddresses(
     {
       revisions: mesh.revisions,
       addressUsers: () => ring,
@@ -164,7 +164,7 @@ test("the rule follows the ring and the names, and is compiled again only when i
 });
 
 test("without a ring the members have no addresses, and their list stays the same object", () => {
-  const members = new MemberAddresses({
+  const members = new PolicyMemberAddresses({
     revisions: new MemoryMesh().revisions,
     addressUsers: () => undefined,
     members: () => ({ hosts: [{ peer: b, name: "vps", terms: {} }] }) as unknown as MembersStatus,

@@ -28,10 +28,10 @@ import { type PolicyTable, policyTables } from "../../features/policy/listing.ts
 import { readObjects } from "../../features/policy/objects/read-objects.ts";
 import { SelectedLabels } from "../../features/policy/selected-labels.ts";
 import { memoryPolicyPlatform } from "../../features/policy/testing/memory-platform.ts";
-import type { Services } from "../../features/policy/viewpoint.ts";
+import type { OfferedServices } from "../../features/policy/viewpoint.ts";
 import { routesContribution } from "../../features/subnet-routes/decision.ts";
 import type { AnnouncedRoutes } from "../../features/subnet-routes/route-denials.ts";
-import { isShareable } from "../../gossip/shared-values.ts";
+import { isShareableValue } from "../../gossip/shared-values.ts";
 import { recordTag } from "../../host/containers/attachment.ts";
 import { quarantineMs } from "../../ipam-crdt/assigned-addresses.ts";
 import { applicable } from "./applicable.ts";
@@ -82,7 +82,7 @@ async function hostOf(mesh: MemoryMesh, domain: Domain, earlier?: Remains) {
   /** The addresses whose connections each check has scanned, and the judge of each check. */
   const scans: string[][] = [];
   const judges: Judge[] = [];
-  platform.establishedOf = () => ({
+  platform.trackEstablished = () => ({
     adopt: nothing,
     async endForbidden(stale, _subjects, judge) {
       scans.push([...stale].filter((address) => address.startsWith("10.")));
@@ -90,7 +90,7 @@ async function hostOf(mesh: MemoryMesh, domain: Domain, earlier?: Remains) {
     },
     close() {},
   });
-  const services = vi.fn((): Services => ({ offers: [], client: undefined }));
+  const services = vi.fn((): OfferedServices => ({ offers: [], client: undefined }));
   const time = { ms: 0 };
   const clock = { now: () => time.ms, after: () => () => {} };
   const deps = {
@@ -391,7 +391,7 @@ test("a node's record has room for 250 pods with the most labels", async () => {
   await red.record.publish("p0");
   expect(home.directory.of(b).filter(({ asPod }) => asPod)).toHaveLength(250);
   const pages = [...mesh.values].filter(([name]) => name.startsWith(b));
-  expect(pages.filter(([name, value]) => !isShareable(name, value))).toEqual([]);
+  expect(pages.filter(([name, value]) => !isShareableValue(name, value))).toEqual([]);
   expect(pages.reduce((sum, [, value]) => sum + (value?.length ?? 0), 0)).toBeLessThan(1_100_000);
 });
 

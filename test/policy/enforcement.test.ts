@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { seededRandom } from "../../base/random.ts";
 import { Compiler } from "../../features/policy/compiler/compile.ts";
 import { type Elements, type RuleSet, type Whole, wholeOf } from "../../features/policy/compiler/rule-set.ts";
-import { Enforcement } from "../../features/policy/enforcement.ts";
+import { PolicyEnforcement } from "../../features/policy/enforcement.ts";
 import { policyTables, readTable } from "../../features/policy/listing.ts";
 import { goto } from "../../host/nftables/rules.ts";
 import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
@@ -20,7 +20,7 @@ const size = { namespaces: 3, pods: 8, policies: 5 };
 test("one transaction leads from any cluster's rules to any other's, also for a router that was started anew", async () => {
   await using host = await scratchNamespace("policy");
   const compiler = new Compiler();
-  let enforcement = new Enforcement(policyTables.mesh, host.path);
+  let enforcement = new PolicyEnforcement(policyTables.mesh, host.path);
   for (let seed = 0; seed < 12; seed++) {
     const random = seededRandom(seed);
     let objects = drawObjects(random, size);
@@ -35,7 +35,7 @@ test("one transaction leads from any cluster's rules to any other's, also for a 
       }
       objects = drawChange(random, objects);
     }
-    if (seed % 3 === 2) enforcement = new Enforcement(policyTables.mesh, host.path);
+    if (seed % 3 === 2) enforcement = new PolicyEnforcement(policyTables.mesh, host.path);
   }
   await enforcement.enforce(new Map());
   expect((await host.run("nft", "list", "tables")).stdout).not.toContain("weave_policy");
@@ -44,7 +44,7 @@ test("one transaction leads from any cluster's rules to any other's, also for a 
 test("after a foreign change all rules are written again", async () => {
   await using host = await scratchNamespace("policy");
   const { rules } = new Compiler().compile(clusterOnHost(drawObjects(seededRandom(3), size), 0));
-  const enforcement = new Enforcement(policyTables.mesh, host.path);
+  const enforcement = new PolicyEnforcement(policyTables.mesh, host.path);
   await enforcement.enforce(rules);
   const [table, element] = [...wholeOf(rules.values()).tables].flatMap(([name, { elements }]) =>
     elements.flatMap((part) => [...part.keys()]).map((key) => [name, key]),
@@ -76,7 +76,7 @@ test("a failure changes nothing, and the next attempt begins with what the kerne
   const [first, second] = [0, 1].map(
     (at) => new Compiler().compile(clusterOnHost(drawObjects(seededRandom(at), size), at)).rules,
   );
-  const enforcement = new Enforcement(policyTables.mesh, host.path);
+  const enforcement = new PolicyEnforcement(policyTables.mesh, host.path);
   await enforcement.enforce(first!);
   const listed = async () => (await host.run("nft", "list", "ruleset")).stdout;
   const before = await listed();
@@ -94,7 +94,7 @@ test("while rules cannot be read nothing is taken to be in force", async () => {
   const path = `${folder}/netns`;
   try {
     symlinkSync(host.path, path);
-    const enforcement = new Enforcement(policyTables.mesh, path);
+    const enforcement = new PolicyEnforcement(policyTables.mesh, path);
     await enforcement.enforce(rules);
     rmSync(path);
     await enforcement.doubt();

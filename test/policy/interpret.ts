@@ -3,7 +3,7 @@
  * forward hook. An unknown statement makes the test fail.
  */
 
-import type { Table, Whole } from "../../features/policy/compiler/rule-set.ts";
+import type { PolicySet, Whole } from "../../features/policy/compiler/rule-set.ts";
 import { readIp } from "../../features/policy/objects/ip.ts";
 import { clientDevice } from "../../host/devices/network-devices.ts";
 import type { Interval, Rule, Statement, Value, VerdictStatement } from "../../host/nftables/rules.ts";
@@ -95,14 +95,14 @@ function hasPort(ports: unknown, { port }: Probe): boolean {
   return Number(from) <= port && port <= Number(to);
 }
 
-function tableOf({ tables }: Whole, name: string): Table {
+function tableOf({ tables }: Whole, name: string): PolicySet {
   const table = tables.get(name);
   if (table === undefined) throw new Error(`no table ${name}`);
   return table;
 }
 
 /** The chain that a table has for a packet; empty in a set. */
-function find({ elements, flags }: Table, selectors: readonly string[], probe: Probe): string | undefined {
+function find({ elements, flags }: PolicySet, selectors: readonly string[], probe: Probe): string | undefined {
   const ips = selectors.map((selector) => {
     const [, end, header, field] = /^ct (original|reply) (ip6?) ([sd]addr)$/.exec(selector) ?? [];
     if (end === undefined) throw new Error(`what is ${selector}?`);

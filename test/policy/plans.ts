@@ -4,10 +4,10 @@ import type { RecordedFlowView } from "../../api/mesh-map.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Prefix } from "../../base/ip.ts";
 import { interfaceFacts } from "../../features/decision/interface-facts.ts";
-import { type Mesh, meshState } from "../../features/decision/mesh.ts";
+import { type MeshModel, meshState } from "../../features/decision/mesh.ts";
 import { models } from "../../features/decision/model.ts";
 import { Snapshot } from "../../features/decision/snapshot.ts";
-import { type Effect, effectsOf } from "../../features/plan/effect.ts";
+import { effectsOf, type PlanEffect } from "../../features/plan/effect.ts";
 import { policyContribution } from "../../features/policy/decision.ts";
 import type { Objects } from "../../features/policy/objects/objects.ts";
 import { announcedRoutes } from "../../features/subnet-routes/route-denials.ts";
@@ -25,7 +25,7 @@ function snapshotOf(objects: Objects, hasFacts: boolean): Snapshot {
     domain,
     replicasOf: () => [],
   });
-  const mesh: Mesh = {
+  const mesh: MeshModel = {
     self: "1" as PeerKey,
     isRouted: false,
     controlPort: 6_783,
@@ -54,7 +54,7 @@ export function effectsOn(
   before: Objects,
   after: Objects,
   hasFacts = true,
-): readonly Effect[] {
+): readonly PlanEffect[] {
   const change = {
     before: snapshotOf(before, hasFacts),
     after: snapshotOf(after, hasFacts),
@@ -66,7 +66,7 @@ export function effectsOn(
 }
 
 /** Lists the flows that these policies deny. */
-export function refusedBy(after: Objects, flows: readonly RecordedFlowView[]): readonly Effect["view"][] {
+export function refusedBy(after: Objects, flows: readonly RecordedFlowView[]): readonly PlanEffect["view"][] {
   const effects = effectsOn(flows, inForce({}, after.podRanges), after);
   return effects.flatMap(({ kind, view }) => (kind === "denied" ? view : []));
 }

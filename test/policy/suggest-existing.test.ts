@@ -13,7 +13,7 @@ import {
 } from "../../api/policy-types.ts";
 import { hiddenValue } from "../../base/labels.ts";
 import { type Random, seededRandom } from "../../base/random.ts";
-import { namespaceOf } from "../../features/policy/objects/read-objects.ts";
+import { buildNamespaceObject } from "../../features/policy/objects/read-objects.ts";
 import { chance, pick } from "../simulation/draw.ts";
 import { isFull } from "../simulation/expect-seeds.ts";
 import { drawObjects, drawProbe, placesFor } from "./draw.ts";
@@ -169,7 +169,7 @@ test("a suggestion that is applied is suggested again unchanged", () => {
       flow(pick(random, [...ends, visitors]), pick(random, [...ends, api]), pick(random, ["tcp/1", "udp/2"])),
     );
     const { policies, clusterPolicies } = suggest(flows);
-    const applied = inForce({ namespaces: [namespaceOf("shop")], policies, clusterPolicies });
+    const applied = inForce({ namespaces: [buildNamespaceObject("shop")], policies, clusterPolicies });
     expect(suggestBeside(applied, ...flows)).toMatchObject({ policies, clusterPolicies });
   }
 });

@@ -9,7 +9,7 @@ import type { Labels } from "../../api/policy-types.ts";
 import { parseIp } from "../../base/ip.ts";
 import { hiddenValue } from "../../base/labels.ts";
 import { seededRandom } from "../../base/random.ts";
-import { namespaceOf } from "../../features/policy/objects/read-objects.ts";
+import { buildNamespaceObject } from "../../features/policy/objects/read-objects.ts";
 import type { RunningContainer } from "../../features/suggest/connections.ts";
 import { effectLines } from "../../weave-cli/plan/plan-text.ts";
 import { isSameAddress } from "./digits.ts";
@@ -128,7 +128,7 @@ describe("a suggestion", () => {
         addresses: [end.address!],
         ports: [],
       }));
-      const objects = { namespaces: ["shop", "on"].map((name) => namespaceOf(name)), pods, policies };
+      const objects = { namespaces: ["shop", "on"].map((name) => buildNamespaceObject(name)), pods, policies };
       const now = [...current, ...others, outside("route", "192.168.5.8")];
       const permitted = now.flatMap((from, client) =>
         now.flatMap((to, server) =>

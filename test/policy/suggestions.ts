@@ -4,7 +4,7 @@ import type { FlowEndView, FlowRecordView, RecordedFlowView } from "../../api/me
 import type { Labels, PolicyObjects } from "../../api/policy-types.ts";
 import { readManifest } from "../../features/policy/objects/manifest.ts";
 import { Objects } from "../../features/policy/objects/objects.ts";
-import { namespaceOf } from "../../features/policy/objects/read-objects.ts";
+import { buildNamespaceObject } from "../../features/policy/objects/read-objects.ts";
 import { connectionsIn, lookupsIn, type RunningContainer } from "../../features/suggest/connections.ts";
 import { suggestionOf } from "../../features/suggest/suggestion.ts";
 import { manifestsIn } from "../../weave-cli/policy/manifests.ts";
@@ -19,7 +19,7 @@ export function container(name: string, number: number, labels: Labels, more: Pa
 }
 
 export function pod(name: string, number: number, labels: Labels, namespace: string): FlowEndView {
-  const facts = { namespace, cluster: "k8s", namespaceLabels: namespaceOf(namespace).labels };
+  const facts = { namespace, cluster: "k8s", namespaceLabels: buildNamespaceObject(namespace).labels };
   return container(name, number, {}, { ...facts, labels: { ...labels, "weave.cluster": "k8s" } });
 }
 

@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
-import { phases } from "../../host/containers/attachment.ts";
+import { attachmentPhases } from "../../host/containers/attachment.ts";
 import { modules } from "../modules.ts";
 import { importViolations, type Source } from "./import-rules.ts";
 
@@ -72,7 +72,7 @@ describe("docs/design/architecture.md", () => {
   it("draws the life cycle with the code's phases and steps", () => {
     const diagram = /stateDiagram-v2\n([^`]*)/.exec(readFileSync("docs/design/architecture.md", "utf8"))?.[1] ?? "";
     const edges = [...diagram.matchAll(/(\S+) --> ([^\s:]+): (\w+)/g)];
-    expect(new Set(edges.flatMap(([, from, to]) => [from, to]))).toEqual(new Set(["[*]", ...phases]));
+    expect(new Set(edges.flatMap(([, from, to]) => [from, to]))).toEqual(new Set(["[*]", ...attachmentPhases]));
     const steps = readFileSync("features/containers/life-cycle/steps.ts", "utf8");
     for (const [, , , step] of edges) expect(steps).toContain(`export function* ${step}(`);
   });

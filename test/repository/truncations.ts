@@ -15,7 +15,7 @@ export const truncations: Readonly<Record<string, readonly string[]>> = {
     "features/publish/uplinks.ts secondaryUplinksMax",
     "features/shared-value.ts lengthMax",
     "features/subnet-routes/election.ts networksMax",
-    "gossip/survey/applied-messages.ts reasonsMax",
+    "gossip/survey/applied-messages.ts surveyReasonsMax",
     "ipam-crdt/allocator.ts namedMax",
     "kube/controller/admissions.ts intrudersMax",
     "kube/host-network.ts meshAddressesMax",
@@ -23,7 +23,7 @@ export const truncations: Readonly<Record<string, readonly string[]>> = {
     "router/map/page/project-card.tsx portsMax",
     "router/map/page/summary.tsx unprotectedMax",
     "router/map/page/summary.tsx warningsMax",
-    "router/metrics/peer-metrics.ts peersMax",
+    "router/metrics/peer-metrics.ts peersWithMetricsMax",
     "router/status/duplicate-warnings.ts namedMax",
     "weave-cli/doctor/container-probes.ts containersMax",
     "weave-cli/doctor/doctor.ts probedMax",
@@ -122,7 +122,7 @@ export const truncations: Readonly<Record<string, readonly string[]>> = {
   "A derived name must fit its syntax, and a suffix keeps it unique.": [
     "features/containers/dns-name.ts labelLengthMax",
     "features/containers/settings.ts namespaceLengthMax",
-    "mesh/members/host-name.ts hostNameBytesMax",
+    "mesh/members/host-name.ts statedNameBytesMax",
   ],
   "It takes a fixed part of a hash, a key, a time or a constant.": [
     "base/host-id.ts 6",

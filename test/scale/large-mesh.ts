@@ -12,7 +12,7 @@ import { seededRandom } from "../../base/random.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
 import { standInCrypto } from "../../crypto/testing/stand-in.ts";
-import type { PeerView, TopologyView } from "../../mesh/mesh-types.ts";
+import type { MeshPeerView, TopologyView } from "../../mesh/mesh-types.ts";
 import { Host } from "../simulation/host.ts";
 import { unixStartMs } from "../simulation/host-options.ts";
 import { Trace } from "../simulation/trace.ts";
@@ -186,7 +186,7 @@ function sumOfView({ peers }: TopologyView): number {
   return sum;
 }
 
-function sumOfLinks(key: PeerKey, links: PeerView["connections"]): number {
+function sumOfLinks(key: PeerKey, links: MeshPeerView["connections"]): number {
   const weight = Number.parseInt(key.slice(0, 8), 16);
   return links.reduce((sum, { peer }) => (sum + weight * (Number.parseInt(peer.slice(0, 4), 16) + 1)) % 2 ** 40, 0);
 }

@@ -2,7 +2,7 @@
 import { usesMax } from "../../api/defaults.ts";
 import { assert } from "../../base/assert.ts";
 import { seededRandom } from "../../base/random.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { standInCrypto } from "../../crypto/testing/stand-in.ts";
 import { tokenSecretBytes } from "../../mesh/members/invitation.ts";
 import type { MembersRequest } from "../../mesh/members/members-types.ts";
@@ -14,7 +14,7 @@ const daySeconds = 86_400;
 /** Launches the admin, and gives the other hosts its token. */
 export function found(hosts: readonly Host[]): void {
   const random = seededRandom(1);
-  const recoveryKey = identityOf(standInCrypto, random.bytes(32));
+  const recoveryKey = deriveIdentity(standInCrypto, random.bytes(32));
   const join = { recoveryKey: recoveryKey.key, secret: random.bytes(tokenSecretBytes), addresses: [] };
   for (const host of hosts) {
     host.launch = {

@@ -7,7 +7,7 @@
 import { assert } from "../../base/assert.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { standInCrypto } from "../../crypto/testing/stand-in.ts";
-import { Outbox } from "../../ipam-crdt/outbox.ts";
+import { IpamOutbox } from "../../ipam-crdt/outbox.ts";
 import { ringKindName } from "../../ipam-crdt/record.ts";
 import { genesisKey, Replica } from "../../ipam-crdt/replica.ts";
 import { allAdmins } from "../../ipam-crdt/testing/roles.ts";
@@ -16,8 +16,8 @@ import { rememberedPrefix } from "../../mesh/known-mesh.ts";
 import { recoveryKeyKey } from "../../mesh/members/member-records.ts";
 import { membersKindName } from "../../mesh/members/statement.ts";
 import { ownRecordKey, storedRecord } from "../../mesh/own-record.ts";
-import type { Link } from "../../mesh/packed-links.ts";
-import { signRecord } from "../../mesh/peer-record.ts";
+import type { PeerLink } from "../../mesh/packed-links.ts";
+import { signPeerRecord } from "../../mesh/peer-record.ts";
 import { routerPort } from "../simulation/addressing.ts";
 import type { Host } from "../simulation/host.ts";
 import type { LargeMesh } from "./large-mesh.ts";
@@ -39,7 +39,7 @@ export function writeSettledDisks(mesh: LargeMesh, count: number, connectionLimi
     hosts.map(({ identity, index }) => [identity.key, mesh.network.addressing.publicAddress(index)]),
   );
   const records = hosts.map(({ identity }) =>
-    signRecord(standInCrypto, identity.seed, {
+    signPeerRecord(standInCrypto, identity.seed, {
       publicKey: identity.publicKey,
       incarnation: 2,
       version: 1,
@@ -67,7 +67,7 @@ function isOnEveryDisk(key: string): boolean {
 /** The stored form of the usage record that a host without containers signs at its first launch. */
 function emptyUsageOf({ identity }: Host, founder: Host): readonly (readonly [string, Uint8Array])[] {
   const durable = { get: (key: string) => (key === genesisKey ? founder.disk.get(key) : undefined), keys: () => [] };
-  const outbox = new Outbox();
+  const outbox = new IpamOutbox();
   const replica = new Replica({ crypto: standInCrypto, durable, authority: allAdmins }, identity, outbox);
   replica.writeUsage({ kind: "usage", blocks: [], floating: [], borrowed: [] });
   const writes = outbox.flush(undefined).flatMap((output) => (output.kind === "persist" ? output.writes : []));
@@ -75,7 +75,7 @@ function emptyUsageOf({ identity }: Host, founder: Host): readonly (readonly [st
 }
 
 /** The links of a host in a settled mesh. Of two hosts, the one with the lower key has dialled. */
-function linksOf(self: PeerKey, addresses: ReadonlyMap<PeerKey, string>, connectionLimit: number): Link[] {
+function linksOf(self: PeerKey, addresses: ReadonlyMap<PeerKey, string>, connectionLimit: number): PeerLink[] {
   const others = new Set(addresses.keys());
   others.delete(self);
   const choice = new ConnectionChoice(self, connectionLimit);

@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import type { RouterRequest } from "../../router/core/core-types.ts";
 import { duplicateWarnings } from "../../router/status/duplicate-warnings.ts";
-import { labelsIn } from "../../router/status/status-view.ts";
+import { hostLabelsIn } from "../../router/status/status-view.ts";
 import { alike, runningFor } from "./by-hand.ts";
 import type { Host } from "./host.ts";
 
@@ -30,7 +30,7 @@ function meshOf() {
 
 function warningsOn({ router }: Host): readonly string[] {
   const status = router!.status();
-  return duplicateWarnings(status.ipam.duplicates(), labelsIn(status));
+  return duplicateWarnings(status.ipam.duplicates(), hostLabelsIn(status));
 }
 
 // After another removal the decision of h1 has the higher number, so h2 loses the addresses without a dispute.

@@ -7,7 +7,7 @@
  *   takeover   an admin takes the addresses of an ejected host, with those that the host gave away without its knowledge
  */
 import type { Ipv4 } from "../../base/address.ts";
-import { isWithinAny, joined, type Range, within, without } from "../../ipam-crdt/range.ts";
+import { isWithinAny, mergeRanges, type Range, within, without } from "../../ipam-crdt/range.ts";
 import type { Host } from "./host.ts";
 
 type Reason = "clone" | "restore" | "takeover";
@@ -32,7 +32,7 @@ export class Excuses {
     if (ranges.length === 0) return;
     const known = this.#excuses.find((one) => one.reason === reason && one.host === host);
     const others = this.#excuses.filter((one) => one !== known);
-    this.#excuses = [...others, { reason, host, ranges: joined([...ranges, ...(known?.ranges ?? [])]) }];
+    this.#excuses = [...others, { reason, host, ranges: mergeRanges([...ranges, ...(known?.ranges ?? [])]) }];
   }
 
   /** The host has become the owner of `gained`. */
@@ -48,7 +48,7 @@ export class Excuses {
   /** Ends all excuses, except for these addresses. */
   narrow(kept: readonly Range[]): void {
     this.#excuses = this.#excuses
-      .map((one) => ({ ...one, ranges: joined(common(one.ranges, kept)) }))
+      .map((one) => ({ ...one, ranges: mergeRanges(common(one.ranges, kept)) }))
       .filter(({ ranges }) => ranges.length > 0);
   }
 
@@ -61,7 +61,7 @@ export class Excuses {
 
   /** As `covers`, for ranges. Returns the first address that is not excused. */
   firstUncovered(rule: string, hosts: readonly Host[], ranges: readonly Range[]): Ipv4 | undefined {
-    const excused = joined(this.#excuses.flatMap((one) => (hosts.includes(one.host) ? one.ranges : [])));
+    const excused = mergeRanges(this.#excuses.flatMap((one) => (hosts.includes(one.host) ? one.ranges : [])));
     const first = ranges.flatMap((range) => without(range, excused))[0] ?? ranges[0];
     return first === undefined || this.covers(rule, hosts, first.start) ? undefined : first.start;
   }

@@ -1,6 +1,6 @@
 /** Ends the excuses (`excuses.ts`) as soon as the faults have stopped and all hosts have the same ring. */
 import type { Millis } from "../../base/time.ts";
-import { isWithinAny, joined, type Range } from "../../ipam-crdt/range.ts";
+import { isWithinAny, mergeRanges, type Range } from "../../ipam-crdt/range.ts";
 import { singles } from "./excuses.ts";
 import type { World } from "./world.ts";
 
@@ -58,7 +58,7 @@ export function beyondRepair({ hosts, runningHosts, ledger, time }: World): read
   const unknown = [...ledger.heldAddresses()].filter(
     ([address, { orphan }]) => orphan !== undefined && !known.has(address),
   );
-  return joined([
+  return mergeRanges([
     ...singles([...forgotten, ...unknown].map(([address]) => address)),
     ...singles([...ledger.duplicates().keys(), ...ledger.quarantined(time.now)]),
     ...singles(ipam.duplicates().map(({ address }) => address)),

@@ -6,8 +6,8 @@
 import { assert } from "../../base/assert.ts";
 import { seededRandom } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
-import { type Identity, identityOf } from "../../crypto/identity.ts";
-import type { Description } from "../../gossip/survey/description.ts";
+import { deriveIdentity, type Identity } from "../../crypto/identity.ts";
+import type { HostDescription } from "../../gossip/survey/description.ts";
 import type { IpamReply, IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import type { HostStatus } from "../../mesh/members/members-types.ts";
 import type { RouterInput, RouterOutput, RouterRequest } from "../../router/core/core-types.ts";
@@ -79,7 +79,7 @@ export class Host {
     this.#deps = deps;
     this.launch = launch;
     this.twin = deps.twin;
-    this.identity = identityOf(deps.crypto, deps.random.bytes(32));
+    this.identity = deriveIdentity(deps.crypto, deps.random.bytes(32));
     this.#clock = new HostClock(deps.random.uint32() % uptimeMaxMs);
     this.#alarm = new Alarm(deps.time, this.#clock, () => this.#wake());
     this.#inlet = new Inlet(deps.time, (input) => (typeof input === "function" ? input() : this.#step(input)));
@@ -302,7 +302,7 @@ export class Host {
   replace(): void {
     assert(!this.router, "a running host is not replaced");
     this.disk.erase();
-    this.identity = identityOf(this.#deps.crypto, this.#deps.random.bytes(32));
+    this.identity = deriveIdentity(this.#deps.crypto, this.#deps.random.bytes(32));
     this.removed = false;
     this.leaving = false;
     this.ejected = false;
@@ -442,7 +442,7 @@ export class Host {
     }
   }
 
-  get #description(): Description {
+  get #description(): HostDescription {
     return {
       version: "simulated",
       cutOff: [],

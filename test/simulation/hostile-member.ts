@@ -9,17 +9,17 @@ import { keyBytes, type PeerKey } from "../../base/host-id.ts";
 import type { Random } from "../../base/random.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Identity } from "../../crypto/identity.ts";
-import { contentOf, valuesDomain } from "../../gossip/shared-values.ts";
+import { encodeValueRecord, valuesDomain } from "../../gossip/shared-values.ts";
 import { encodeRecords, type SignatureDomain, signRecord } from "../../gossip/signed-record.ts";
 import { signUnicast } from "../../gossip/unicast.ts";
 import { encodeBroadcast, encodeBroadcastFrame, encodeExchange, encodeUnicastFrame } from "../../gossip/wire.ts";
-import { isWithinAny, joined } from "../../ipam-crdt/range.ts";
+import { isWithinAny, mergeRanges } from "../../ipam-crdt/range.ts";
 import { encodeContent, ownerId, type RingContent, ringKindName, versionStep } from "../../ipam-crdt/record.ts";
-import { encodeMessage, encodeRingDelta } from "../../ipam-crdt/wire.ts";
+import { encodeIpamMessage, encodeRingDelta } from "../../ipam-crdt/wire.ts";
 import { frame } from "../../mesh/connections/framing.ts";
 import { storedRecoveryKey } from "../../mesh/members/member-records.ts";
 import { admissionOf, appointmentOf, encodeStatement, membersKindName } from "../../mesh/members/statement.ts";
-import { signRecord as signPeerRecord } from "../../mesh/peer-record.ts";
+import { signPeerRecord } from "../../mesh/peer-record.ts";
 import { encodeControl, encodeTopologyDelta } from "../../mesh/wire.ts";
 import { channels, unicastChannels } from "../../router/core/core-machines.ts";
 import { mutant } from "../fuzz/mutate.ts";
@@ -122,7 +122,7 @@ class Attacker {
       [channels.ipam]: stored(ringKindName).map((records) => this.#ringDelta(records)),
       [channels.mesh]: [this.#peerRecordOfVictim()],
       [unicastChannels.ipam]: [
-        encodeMessage(this.#meshId, { kind: "record-question", number: 1, digest: Uint8Array.of(2, 0) }),
+        encodeIpamMessage(this.#meshId, { kind: "record-question", number: 1, digest: Uint8Array.of(2, 0) }),
       ],
     };
     for (let sent = 0; sent < nonsenseMessages; sent++) {
@@ -150,9 +150,9 @@ class Attacker {
     this.#signIntoRing(this.#self, { kind: "token", prefix: range, owner }, farAhead, 1);
     this.#signIntoRing(this.#self, { kind: "decision", owners: new Map([[ownerId(owner), 0]]) }, farAhead, 1);
     const request = { kind: "space-request", number: farAhead, ...range } as const;
-    this.#unicast(unicastChannels.ipam, encodeMessage(this.#meshId, request), this.#self, this.#victimKey);
+    this.#unicast(unicastChannels.ipam, encodeIpamMessage(this.#meshId, request), this.#self, this.#victimKey);
     // A member can take back an address that it gave away, until an admin confirms the gift. So it chooses another.
-    const everOwned = joined([...ownership.lostSince(this.#host, 0, []), ...(this.#host.ipam?.owned ?? [])]);
+    const everOwned = mergeRanges([...ownership.lostSince(this.#host, 0, []), ...(this.#host.ipam?.owned ?? [])]);
     const address = this.#addressesOfVictim().find((held) => !isWithinAny(everOwned, held));
     if (address !== undefined)
       for (const signer of [this.#self, this.#asVictim])
@@ -217,7 +217,10 @@ class Attacker {
     const version = Math.floor(unixStartMs + this.#world.skippedMs + this.#world.time.now);
     for (const signer of [this.#self, this.#asVictim])
       for (const name of names)
-        this.#broadcast(channels.values, this.#record(signer, valuesDomain, contentOf({ name, value }), 0, version));
+        this.#broadcast(
+          channels.values,
+          this.#record(signer, valuesDomain, encodeValueRecord({ name, value }), 0, version),
+        );
     const isForged = ({ router }: Host) => names.some((name) => bytesEqual(router?.values.get(name) ?? none, value));
     return (host) => (isForged(host) ? "has a value that a hostile member may not write" : undefined);
   }
@@ -233,7 +236,7 @@ class Attacker {
       if (block) asked.set(host, block.end - 2);
     }
     for (const [{ identity }, address] of asked) {
-      const request = encodeMessage(this.#meshId, {
+      const request = encodeIpamMessage(this.#meshId, {
         kind: "space-request",
         number: farAhead,
         address,

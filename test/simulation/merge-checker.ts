@@ -9,7 +9,7 @@ import { type PeerKey, peerKeyOf } from "../../base/host-id.ts";
 import { type Random, shuffled } from "../../base/random.ts";
 import { never } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { encodeRecords } from "../../gossip/signed-record.ts";
 import { decodeGenesis } from "../../ipam-crdt/genesis.ts";
 import { genesisKey } from "../../ipam-crdt/replica.ts";
@@ -36,7 +36,7 @@ function checkRingMerges(world: World, random: Random, records: readonly Uint8Ar
   const disk = world.runningHosts.find((host) => host.disk.get(genesisKey))?.disk;
   const genesis = disk && decodeGenesis(world.crypto, disk.get(genesisKey) ?? new Uint8Array(0));
   if (!genesis?.ok) return;
-  const identity = identityOf(world.crypto, random.bytes(32));
+  const identity = deriveIdentity(world.crypto, random.bytes(32));
   const durable = { get: () => undefined, keys: () => [] };
   const ringOf = (merged: readonly Uint8Array[]) => {
     const ring = new Ring(genesis.value, { crypto: world.crypto, identity, durable }, allAdmins);

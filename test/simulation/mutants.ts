@@ -21,8 +21,8 @@ export const mutants: readonly Mutant[] = [
     story: "a partition, a crash and a lost host",
     violation: "sees no link",
     file: "mesh/topology.ts",
-    find: "if (known && compareRecords(record, known) <= 0)",
-    replace: "if (known && compareRecords(record, known) >= 0)",
+    find: "if (known && comparePeerRecords(record, known) <= 0)",
+    replace: "if (known && comparePeerRecords(record, known) >= 0)",
   },
   {
     name: "a connection by datagrams stays when the server is back",
@@ -389,7 +389,7 @@ export const mutants: readonly Mutant[] = [
     story: "two clusters",
     violation: "no lasting effect",
     file: "mesh/members/members.ts",
-    find: "if (request.ejects) this.#adminOf(mesh).ejectNode(request);",
+    find: "if (request.ejects) this.#createAdmin(mesh).ejectNode(request);",
     replace: "if (request.ejects) return;",
   },
   {
@@ -405,8 +405,8 @@ export const mutants: readonly Mutant[] = [
     story: "a hostile member",
     violation: "to a hostile member",
     file: "ipam-crdt/ownership.ts",
-    find: "old.owners.includes(author) && compareAge(old, gift) < 0",
-    replace: "compareAge(old, gift) < 0",
+    find: "old.owners.includes(author) && compareClaimAge(old, gift) < 0",
+    replace: "compareClaimAge(old, gift) < 0",
   },
   {
     name: "every member may write policies",
@@ -501,8 +501,8 @@ export const mutants: readonly Mutant[] = [
     story: "a gift while the admin is down",
     violation: "sees no link",
     file: "gossip/anti-entropy.ts",
-    find: "  neighbourUp(now: Millis, neighbour: Neighbour): void {\n",
-    replace: "  neighbourUp(now: Millis, neighbour: Neighbour): void {\n    if (now > 0) return;\n",
+    find: "  neighbourUp(now: Millis, neighbour: GossipNeighbour): void {\n",
+    replace: "  neighbourUp(now: Millis, neighbour: GossipNeighbour): void {\n    if (now > 0) return;\n",
   },
   {
     name: "anti-entropy never sends a record whose key the neighbour lacks",

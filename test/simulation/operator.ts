@@ -8,8 +8,8 @@ import type { Random } from "../../base/random.ts";
 import type { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
-import { type Identity, identityOf } from "../../crypto/identity.ts";
-import { Outbox } from "../../ipam-crdt/outbox.ts";
+import { deriveIdentity, type Identity } from "../../crypto/identity.ts";
+import { IpamOutbox } from "../../ipam-crdt/outbox.ts";
 import { type Range, without } from "../../ipam-crdt/range.ts";
 import { Replica } from "../../ipam-crdt/replica.ts";
 import { allAdmins } from "../../ipam-crdt/testing/roles.ts";
@@ -92,7 +92,7 @@ export class Operator {
   constructor(world: World) {
     this.#world = world;
     this.#random = world.random("operator");
-    this.#recoveryKey = identityOf(world.crypto, this.#random.bytes(32));
+    this.#recoveryKey = deriveIdentity(world.crypto, this.#random.bytes(32));
     this.clusters = new Clusters({
       crypto: world.crypto,
       random: world.random("clusters"),
@@ -370,8 +370,9 @@ export function ownedOnDisk(
   owner: PeerKey,
 ): readonly Range[] {
   return (
-    new Replica({ crypto, durable: disk, authority: allAdmins }, identity, new Outbox()).ownership?.owned.get(owner) ??
-    []
+    new Replica({ crypto, durable: disk, authority: allAdmins }, identity, new IpamOutbox()).ownership?.owned.get(
+      owner,
+    ) ?? []
   );
 }
 

@@ -4,7 +4,7 @@ import { describe, expect, it } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
 import { randomBelow } from "../../base/random.ts";
-import { identityOf } from "../../crypto/identity.ts";
+import { deriveIdentity } from "../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
 import type { IpamReply } from "../../ipam-crdt/ipam-types.ts";
 import { invitationKeys } from "../../mesh/members/invitation.ts";
@@ -65,7 +65,7 @@ class Site {
     admin.disk.erase();
     admin.disk.write(firstStoreOf(crypto, data) ?? []);
     admin.disk.sync();
-    admin.identity = identityOf(crypto, data.seed);
+    admin.identity = deriveIdentity(crypto, data.seed);
     admin.launch = { ...admin.launch, membership: {} };
   }
 

@@ -8,7 +8,7 @@ import { cidrContains, formatIpv4, type Ipv4 } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
-import { Outbox } from "../../ipam-crdt/outbox.ts";
+import { IpamOutbox } from "../../ipam-crdt/outbox.ts";
 import { contains, type Range, sizeOf } from "../../ipam-crdt/range.ts";
 import { Replica } from "../../ipam-crdt/replica.ts";
 import { allAdmins } from "../../ipam-crdt/testing/roles.ts";
@@ -128,7 +128,7 @@ function checkDisks(world: World): ReadonlyMap<Host, Owned> {
     const { ring } = new Replica(
       { crypto: world.crypto, durable: host.disk, authority: allAdmins },
       host.identity,
-      new Outbox(),
+      new IpamOutbox(),
     );
     if (!ring) {
       world.violate(`${name} has no ring on its disk`);

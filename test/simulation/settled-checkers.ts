@@ -5,7 +5,7 @@
  */
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
-import { settleMs as inheritedMs } from "../../datapath/tables.ts";
+import { inheritedTablesMs } from "../../datapath/tables.ts";
 import { ownerOf } from "./address-ledger.ts";
 import { broadcastCounts, checkDeliveries } from "./broadcast-checker.ts";
 import type { Broadcast, DatapathTwin } from "./datapath-twin.ts";
@@ -126,7 +126,7 @@ function checkCopies(world: World, source: Host, broadcast: Broadcast): void {
   const parents = new Map<DatapathTwin, Host>();
   for (const { from, to } of broadcast.copies) {
     const sender = world.host(from.host);
-    if (sender.launches > 1 && world.time.now - sender.launchedAt <= inheritedMs) continue;
+    if (sender.launches > 1 && world.time.now - sender.launchedAt <= inheritedTablesMs) continue;
     const before = to === source.twin ? source : parents.get(to);
     if (before) {
       const twice = `from ${before.name} and from ${sender.name}`;

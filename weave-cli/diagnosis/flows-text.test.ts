@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import { expect, test } from "vitest";
 import { withCommands } from "../../features/flows/missing-entries.ts";
-import { linesOf, readLines } from "../../features/flows/recorded-lines.ts";
+import { readLines, recordedLinesOf } from "../../features/flows/recorded-lines.ts";
 import { weekText } from "./flows-text.ts";
 
 /** Returns the indented lines for a denial that the host h2 reports with this item. */
@@ -20,7 +20,7 @@ function remediesFor(item: object, port: number | null = null): readonly string[
     policies: [],
     missing: [{ scope: "container", name: "job", entry: "example.org", state: "missing", ...item }],
   };
-  const flows = readLines(linesOf({}, [flow as never]), v.object({})).flows.map(withCommands);
+  const flows = readLines(recordedLinesOf({}, [flow as never]), v.object({})).flows.map(withCommands);
   const record = { state: "answered", watchedMs: 0, incomplete: [] } as const;
   const hosts = [
     { ...record, id: "1", name: "h1", flows: [] },

@@ -5,7 +5,7 @@
 import { WeaveClient } from "../../api/client.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Millis } from "../../base/time.ts";
-import { type Probe, sendProbes } from "../../host/probe/probe.ts";
+import { type PacketProbe, sendProbes } from "../../host/probe/probe.ts";
 
 /**
  * The timeout of the announcement. It is short, so that a hung router cannot keep `weave doctor` from diagnosing it.
@@ -13,7 +13,7 @@ import { type Probe, sendProbes } from "../../host/probe/probe.ts";
 const announceMs: Millis = 3_000;
 
 /** Tells the router about probes, and ignores a failure to do so. Call it just before the probes are sent. */
-export async function announceProbes(all: readonly Probe[]): Promise<void> {
+export async function announceProbes(all: readonly PacketProbe[]): Promise<void> {
   if (all.length === 0) return;
   const probes = all.map(({ from, to, protocol, port, isDelivered = false }) => ({
     from,

@@ -2,7 +2,7 @@
 import { runPaths } from "../../api/paths.ts";
 import type { ReportView } from "../../api/report.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
-import { type Attachment, identityOf, type TrackedAttachment } from "../../host/containers/attachment.ts";
+import { type Attachment, sharedContainerId, type TrackedAttachment } from "../../host/containers/attachment.ts";
 import { listAttached } from "../../host/containers/endpoint-files.ts";
 
 /**
@@ -20,5 +20,5 @@ export function attachedHere(): readonly TrackedAttachment[] {
 /** Returns the name of an interface's container, or its id if the router does not list it. */
 export function nameOf(attachment: Attachment, { containers }: ReportView): string {
   const view = containers.find(({ hostInterface }) => hostInterface === attachment.hostInterface);
-  return view?.name ?? identityOf(attachment);
+  return view?.name ?? sharedContainerId(attachment);
 }

@@ -13,7 +13,7 @@ import { bridgeOf, tapOf } from "../../host/devices/network-devices.ts";
 import { type Link, listLinks } from "../../host/netlink/link.ts";
 import { deleteMacEntries } from "../../host/netlink/neighbour.ts";
 import { routeTo } from "../../host/netlink/route.ts";
-import { type Probe, type ProbeResult, probeMac } from "../../host/probe/probe.ts";
+import { type PacketProbe, type ProbeResult, probeMac } from "../../host/probe/probe.ts";
 import { sendAnnouncedProbes } from "../diagnosis/probes.ts";
 import { plural } from "../render.ts";
 import { attachedHere, nameOf } from "./attached.ts";
@@ -46,7 +46,7 @@ interface Container extends End {
   readonly bridge: Link;
 }
 
-interface ContainerProbe extends Probe {
+interface ContainerProbe extends PacketProbe {
   readonly ends: readonly End[];
   readonly opening: Opening;
 }

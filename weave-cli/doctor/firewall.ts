@@ -4,7 +4,7 @@ import { type Cidr, formatCidr } from "../../base/address.ts";
 import { familyOf } from "../../base/ip.ts";
 import { readText } from "../../host/files/text-file.ts";
 import type { Fate } from "../../host/probe/probe.ts";
-import { isWeaves, placeText, type RulePlace } from "../../host/probe/trace.ts";
+import { isWeaveTable, placeText, type RulePlace } from "../../host/probe/trace.ts";
 
 /** A firewall exception that lets some packets pass, written in the syntax of each supported firewall. */
 export interface Opening {
@@ -28,7 +28,7 @@ export type Obstacle = Exclude<Fate, { readonly kind: "passed" }>;
  * Whether a probe was lost, or dropped by another program's rule. Weave's own rules, such as policies, drop on purpose.
  */
 export function isObstacle(fate: Fate | undefined): fate is Obstacle {
-  return fate?.kind === "lost" || (fate?.kind === "dropped" && !isWeaves(fate.by));
+  return fate?.kind === "lost" || (fate?.kind === "dropped" && !isWeaveTable(fate.by));
 }
 
 /** @example "dropped by the policy of ip filter INPUT (ufw)" */

@@ -4,7 +4,7 @@ import { parseHostPort } from "../../base/address.ts";
 import { familyOf, type Ip, ipBytes, ipFromBytes, ipOf, isIp, isPrivate } from "../../base/ip.ts";
 import { isDatagramLink } from "../../base/link-address.ts";
 import { routeTo } from "../../host/netlink/route.ts";
-import { type Probe, type ProbeResult, sendProbes } from "../../host/probe/probe.ts";
+import { type PacketProbe, type ProbeResult, sendProbes } from "../../host/probe/probe.ts";
 import { isIpv6Only } from "../../host/underlay/nat64.ts";
 import { internetSample, outsideAddresses } from "../../host/underlay/route.ts";
 import { possibleUnderlayAddresses, usableAddresses } from "../../host/underlay/underlay-devices.ts";
@@ -15,7 +15,7 @@ import type { Way } from "./probe-ways.ts";
 /** An IPv4 address that stands for the internet. */
 export const outsideAddress = internetSample.IPv4;
 
-interface HostProbe extends Probe {
+interface HostProbe extends PacketProbe {
   readonly hook: "input" | "output";
   readonly device: string;
   /** The path to the other host. Undefined if the probe stands for a host that may join later. */

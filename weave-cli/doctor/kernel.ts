@@ -1,12 +1,12 @@
 /** Checks the required kernel features and programs. Pure; the facts are gathered in `inspect.ts`. */
 import { type KernelOption, kernelRemedy, lackText } from "../../host/kernel/options.ts";
-import type { Requirement } from "../../host/system/preflight.ts";
+import type { SystemRequirement } from "../../host/system/preflight.ts";
 import { privilegeRemedy } from "../../host/system/user-namespace.ts";
 import type { DiagnosisCode } from "./diagnoses.ts";
 import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
 
 export interface KernelFacts {
-  readonly requirements: readonly Requirement[];
+  readonly requirements: readonly SystemRequirement[];
   /** The kernel's missing configuration options. Undefined without root, because only root can test for them. */
   readonly missingOptions: readonly KernelOption[] | undefined;
   readonly isInUserNamespace: boolean;
@@ -18,14 +18,14 @@ export function kernelFindings(facts: KernelFacts): readonly Finding[] {
   return [...facts.requirements.map(requirement), ...options(facts), ...unprivileged(facts), ...forwarding(facts)];
 }
 
-const needs: Readonly<Record<Requirement["name"], readonly [code: DiagnosisCode, why: string]>> = {
+const needs: Readonly<Record<SystemRequirement["name"], readonly [code: DiagnosisCode, why: string]>> = {
   root: ["root", "many checks need root, and are skipped"],
   "/dev/net/tun": ["tun", "the packet thread takes containers' frames from a TAP device"],
   "/proc/sys": ["sysctl", "each container's interface needs settings there"],
   nsenter: ["programs", "the router needs it to run programs in other network namespaces"],
 };
 
-function requirement({ name, met, remedy }: Requirement): Finding {
+function requirement({ name, met, remedy }: SystemRequirement): Finding {
   const [code, why] = needs[name];
   if (met) return ok(code, name === "root" ? "the command runs as root" : `${name} can be used`);
   if (name === "root") return warn(code, "the command does not run as root", why, "sudo weave doctor");

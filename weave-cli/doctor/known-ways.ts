@@ -8,7 +8,7 @@ import type { TraceView } from "../../api/diagnosis.ts";
 import { hostLabel } from "../../api/host-label.ts";
 import type { ConnectionView, PeerView, StatusView } from "../../api/status.ts";
 import { parseHostPort } from "../../base/address.ts";
-import { isDatagramLink, isTunnelLink, linkAddress } from "../../base/link-address.ts";
+import { isDatagramLink, isTunnelLinkAddress, linkAddress } from "../../base/link-address.ts";
 import { needsTunnel } from "../status/connection-problems.ts";
 import type { Way } from "./probe-ways.ts";
 
@@ -18,7 +18,7 @@ const probesLeast = 50;
 /** Returns the underlay path to each other host that the router knows. Connected hosts come first. */
 export function waysOf(status: StatusView, probes: readonly TraceView[]): readonly Way[] {
   const own = status.peers.find(({ self }) => self)?.connections ?? [];
-  const isSeen = (peer: PeerView) => own.some(({ id, remote }) => id === peer.id && !isTunnelLink(remote));
+  const isSeen = (peer: PeerView) => own.some(({ id, remote }) => id === peer.id && !isTunnelLinkAddress(remote));
   // Skip hosts behind a proxy or TLS front end. Their address is a guess, and may belong to another machine at this
   // site.
   const others = status.peers.filter(
@@ -58,7 +58,7 @@ function portOf(connection: ConnectionView | undefined, port: number | undefined
 /** This host's addresses, as other hosts see them. */
 export function seenAt({ peers, router }: StatusView): readonly string[] {
   const links = peers.flatMap(({ connections }) => connections.filter(({ id }) => id === router.id));
-  const seen = links.filter(({ remote }) => !isTunnelLink(remote)).map(({ remote }) => linkAddress(remote));
+  const seen = links.filter(({ remote }) => !isTunnelLinkAddress(remote)).map(({ remote }) => linkAddress(remote));
   return [...new Set(seen.flatMap((address) => parseHostPort(address, defaultPort)?.host ?? []))];
 }
 

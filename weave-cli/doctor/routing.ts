@@ -4,7 +4,7 @@ import { ipOf, type Prefix, prefixContains } from "../../base/ip.ts";
 import { linkLocalAddress, overlayBridge } from "../../host/devices/bridge.ts";
 import { isOwnRule, mainPriority } from "../../host/kernel/routing-rules.ts";
 import { routingNumbers } from "../../host/kernel/state.ts";
-import { listRoutes, localTable, mainTable, type Route, routeOf } from "../../host/netlink/route.ts";
+import { listRoutes, localTable, lookUpRoute, mainTable, type Route } from "../../host/netlink/route.ts";
 import { listRoutingRules, type RoutingRule } from "../../host/netlink/routing-rule.ts";
 import { secondaryUplinkTables } from "../../host/underlay/secondary-uplinks.ts";
 import { attachedHere } from "./attached.ts";
@@ -42,7 +42,7 @@ export async function routingFindings(range: Cidr): Promise<readonly Finding[]> 
   );
   const samples = foreign.length === 0 ? [] : [...(await rangeSamples(range, foreign)), ...(await ownSamples(own))];
   for (const sample of samples.slice(0, samplesMax)) {
-    const route = await routeOf(sample);
+    const route = await lookUpRoute(sample);
     const rule = await culprit(sample, route, foreign);
     if (rule !== undefined) return [taken(sample, route, rule, own)];
   }

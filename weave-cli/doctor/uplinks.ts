@@ -7,7 +7,7 @@ import { deadUplinkTexts } from "../../api/uplink-texts.ts";
 import { type IpFamily, ipFamilies, isIp } from "../../base/ip.ts";
 import { pushAll } from "../../base/lists.ts";
 import { hasStrictFilter } from "../../host/devices/sysctl.ts";
-import { routeOf, routeTo } from "../../host/netlink/route.ts";
+import { lookUpRoute, routeTo } from "../../host/netlink/route.ts";
 import { sendProbes } from "../../host/probe/probe.ts";
 import { internetSample } from "../../host/underlay/route.ts";
 import { readUplinks, type Uplink } from "../../host/underlay/uplinks.ts";
@@ -78,7 +78,7 @@ async function filterFindings(
   if (
     family === "IPv4" &&
     (await hasStrictFilter(device)) &&
-    (await routeOf({ to, from, inputDevice: device })) === undefined
+    (await lookUpRoute({ to, from, inputDevice: device })) === undefined
   ) {
     const next = `sysctl -w net/ipv4/conf/${device}/rp_filter=2, and the same in /etc/sysctl.d to keep it`;
     return [

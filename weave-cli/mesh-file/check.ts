@@ -8,9 +8,9 @@ import { WeaveError } from "../../base/error.ts";
 import { checkedName } from "../../features/containers/dns-name.ts";
 import { servedNetworksMax } from "../../features/discovery/served-networks.ts";
 import { defaultNetworkName, numberOf, prefixLengthMax } from "../../features/networks/network.ts";
-import { overlap as portsOverlap, portsText } from "../../features/publish/ports.ts";
+import { portsOverlap, publishedPortsText } from "../../features/publish/ports.ts";
 import { routesPerHostMax } from "../../features/subnet-routes/announcement.ts";
-import { overlap } from "../../features/subnet-routes/destinations.ts";
+import { destinationsOverlap } from "../../features/subnet-routes/destinations.ts";
 import { hostIn, identityOf, isOnAdmin, type Mesh, overlapsRange, sameName, wholeName } from "./mesh.ts";
 import type { Path, ReadFile } from "./read.ts";
 import type { Host } from "./schema.ts";
@@ -60,7 +60,8 @@ function checkNetworks(file: ReadFile, mesh: Mesh, prune: boolean): void {
       if (present !== undefined && present.subnet !== subnet)
         throw refuse(`the network exists with the subnet ${present.subnet}. Use that, or run weave network rm ${name}`);
       const rival = known.find(
-        (network) => network !== present && network.subnet && overlap(cidrOf(network.subnet), cidrOf(subnet)),
+        (network) =>
+          network !== present && network.subnet && destinationsOverlap(cidrOf(network.subnet), cidrOf(subnet)),
       );
       if (rival) throw refuse(`overlaps ${rival.subnet} of the network ${rival.name}`);
     }
@@ -141,7 +142,10 @@ function checkPorts(file: ReadFile, name: string, { publish }: Host): void {
       throw file.errorAt([...path, "host"], `the file has no host ${port.host}. Add "${port.host}: {}" to hosts`);
     const first = publish.find((candidate) => portsOverlap(candidate.ports.hostPorts, port.ports.hostPorts));
     if (first !== undefined && first !== port)
-      throw file.errorAt([...path, "ports"], `overlaps ${portsText(first.ports.hostPorts)} of ${first.container}`);
+      throw file.errorAt(
+        [...path, "ports"],
+        `overlaps ${publishedPortsText(first.ports.hostPorts)} of ${first.container}`,
+      );
   }
 }
 

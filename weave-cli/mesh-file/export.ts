@@ -10,7 +10,7 @@ import { WeaveError } from "../../base/error.ts";
 import { isFields } from "../../base/json/values.ts";
 import { pushAll } from "../../base/lists.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";
-import { idOf, readPorts } from "../../features/publish/ports.ts";
+import { publishedPortId, readPorts } from "../../features/publish/ports.ts";
 import { cliError } from "../error.ts";
 import { commentOf } from "../policy/manifest-text.ts";
 import { checkFile } from "./check.ts";
@@ -197,7 +197,7 @@ class HostExport {
     // applying the file would trust the new host's key.
     if (target?.state === "ejected") return this.#leaveOut(setting, `its container's host ${target.name} was removed`);
     if (!this.#mayUse(network, setting)) return undefined;
-    const id = idOf({ network, name, ports: parsed.ports });
+    const id = publishedPortId({ network, name, ports: parsed.ports });
     if (masquerade || host === this.member.key) this.#take("publish", id);
     else if (!this.#isApproved("publish", id, setting)) return undefined;
     if (target) this.targets.push(target.name);

@@ -5,7 +5,7 @@
 import type { GrantView } from "../../api/mesh-file.ts";
 import { checkedName } from "../../features/containers/dns-name.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";
-import { covers, idOf, portsText } from "../../features/publish/ports.ts";
+import { coversService, publishedPortId, publishedPortsText } from "../../features/publish/ports.ts";
 import { type Call, call } from "../plan/call.ts";
 import { type HostPlanning, stepsFor } from "./host-steps.ts";
 import { type Mesh, overlapsRange, sameName, serviceIn, serviceOf, shortName, wholeName } from "./mesh.ts";
@@ -71,7 +71,7 @@ function wantedGrants({ mesh, name, host, member }: HostPlanning): readonly Want
   const ports = host.publish.flatMap((port, at) => {
     const isLocal = port.host !== undefined && sameName(port.host, name);
     if (port.masquerade || (isLocal && !isAdmin)) return [];
-    return grant("publish", idOf(serviceOf(port, mesh)), ["publish", at], !isLocal);
+    return grant("publish", publishedPortId(serviceOf(port, mesh)), ["publish", at], !isLocal);
   });
   return [
     ...routes,
@@ -144,7 +144,7 @@ export function includes(whole: Omit<Grant, "names">, part: Omit<Grant, "names">
   if (whole.kind !== "publish") return whole.id === part.id;
   const outer = serviceIn(whole.id);
   const inner = serviceIn(part.id);
-  return outer && inner ? covers(outer, inner) : whole.id === part.id;
+  return outer && inner ? coversService(outer, inner) : whole.id === part.id;
 }
 
 const nameText = ({ name, address }: Grant["names"][number], mesh: Mesh) => `${shortName(name, mesh)}=${address}`;
@@ -162,7 +162,7 @@ export function grantText(grant: Grant, mesh: Mesh): string {
       return `approval of the name ${shortName(grant.id, mesh)}`;
     case "publish": {
       const { name, network, ports } = serviceIn(grant.id) ?? {};
-      return `approval to publish ${ports && portsText(ports)} of ${name}${network === defaultNetworkName ? "" : ` on ${network}`}`;
+      return `approval to publish ${ports && publishedPortsText(ports)} of ${name}${network === defaultNetworkName ? "" : ` on ${network}`}`;
     }
   }
 }

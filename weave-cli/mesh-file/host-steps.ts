@@ -5,7 +5,7 @@ import { usableNetworks } from "../../api/network-limit.ts";
 import { cidrContains, parseCidr } from "../../base/address.ts";
 import { exposedOwner, externOwner } from "../../features/containers/owners.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";
-import { mappingText, overlap, portsText, readPorts } from "../../features/publish/ports.ts";
+import { mappingText, portsOverlap, publishedPortsText, readPorts } from "../../features/publish/ports.ts";
 import { type Call, call } from "../plan/call.ts";
 import { identityOf, memberWith, overlapsRange, sameName, serviceOf, shortName, wholeName } from "./mesh.ts";
 import type { Path } from "./read.ts";
@@ -182,7 +182,7 @@ function portSteps(planning: HostPlanning, { published }: HostSettings): Planned
   const overlapping = ({ ports }: Port) =>
     published.filter((present) => {
       const hostPorts = hostPortsOf(present);
-      return hostPorts !== undefined && overlap(hostPorts, ports.hostPorts);
+      return hostPorts !== undefined && portsOverlap(hostPorts, ports.hostPorts);
     });
   const kept = new Set<Published>();
   const replaced = new Set<Published>();
@@ -214,7 +214,7 @@ function portSteps(planning: HostPlanning, { published }: HostSettings): Planned
       present,
       present.host === null ? undefined : (memberWith(mesh, present.host)?.name ?? present.host),
     );
-    return remove(["publish"], setting, call("DELETE /v1/published", { ports: portsText(hostPorts) }));
+    return remove(["publish"], setting, call("DELETE /v1/published", { ports: publishedPortsText(hostPorts) }));
   });
   return [...removed, ...wanted];
 }

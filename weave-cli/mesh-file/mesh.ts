@@ -9,8 +9,8 @@ import { checkedName, nameFor, outsideName } from "../../features/containers/dns
 import { Objects } from "../../features/policy/objects/objects.ts";
 import { objectsIn } from "../../features/policy/objects/shared-values.ts";
 import { trustedNamesOf } from "../../features/policy/objects/trusted-names.ts";
-import { readPorts, type Service } from "../../features/publish/ports.ts";
-import { overlap } from "../../features/subnet-routes/destinations.ts";
+import { type PublishedService, readPorts } from "../../features/publish/ports.ts";
+import { destinationsOverlap } from "../../features/subnet-routes/destinations.ts";
 import type { ReadFile } from "./read.ts";
 import type { Host, Port } from "./schema.ts";
 
@@ -99,16 +99,16 @@ export function shortName(whole: string, { domain }: Mesh): string {
 export function overlapsRange(destination: string, mesh: Mesh): boolean {
   const network = parseCidr(destination);
   const range = parseCidr(mesh.range);
-  return network !== undefined && range !== undefined && overlap(network, range);
+  return network !== undefined && range !== undefined && destinationsOverlap(network, range);
 }
 
 /** Returns the container, network and ports to which a published port leads, with the name as the router stores it. */
-export function serviceOf({ container, network, ports }: Port, { domain }: Mesh): Service {
+export function serviceOf({ container, network, ports }: Port, { domain }: Mesh): PublishedService {
   return { network, name: nameFor(container, domain).slice(0, -domain.length - 1), ports: ports.ports };
 }
 
 /** Parses the id of a published port's approval, which has the form `NETWORK/CONTAINER/PORTS`. */
-export function serviceIn(id: string): Service | undefined {
+export function serviceIn(id: string): PublishedService | undefined {
   const [network = "", name = "", ...rest] = id.split("/");
   const ports = readPorts(rest.join("/"))?.ports;
   return ports && { network, name, ports };

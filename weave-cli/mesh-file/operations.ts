@@ -5,7 +5,7 @@
 
 import type { WeaveClient } from "../../api/client.ts";
 import { apiError } from "../../api/error.ts";
-import { checkOutdated, type Need } from "../../api/feature-level.ts";
+import { checkOutdated, type PendingRecord } from "../../api/feature-level.ts";
 import type { PolicyAppliedView } from "../../api/policy.ts";
 import { policyIdOf } from "../../api/policy-types.ts";
 import type { RequestOf } from "../../api/routes.ts";
@@ -109,7 +109,7 @@ export async function applyFile(
 }
 
 /** Returns the feature levels of the policies and confinements that the plan writes. */
-function needsOf({ policies }: ReadFile, { steps }: Plan): readonly Need[] {
+function needsOf({ policies }: ReadFile, { steps }: Plan): readonly PendingRecord[] {
   const written = new Set(steps.flatMap(({ phase, path }) => (phase === "add-policy" ? path.slice(1) : [])));
   const confinements = steps.flatMap(({ host, call }) => {
     if (call.route !== "POST /v1/members/confine") return [];

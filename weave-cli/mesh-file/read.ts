@@ -1,12 +1,12 @@
 /** Reads the text of a mesh file, as strictly as manifests are read. Pure. */
 
 import { parseAllDocuments } from "yaml";
-import type { Need } from "../../api/feature-level.ts";
+import type { PendingRecord } from "../../api/feature-level.ts";
 import type { WeaveError } from "../../base/error.ts";
-import { match } from "../../base/json/read.ts";
+import { matchSchema } from "../../base/json/read.ts";
 import { jsonIn, shown } from "../../base/json/values.ts";
 import { sharedValuesOf } from "../../features/policy/mesh-objects.ts";
-import { contentOf } from "../../features/requirement.ts";
+import { unwrapContent } from "../../features/requirement.ts";
 import { cliError } from "../error.ts";
 import { lineOf } from "../policy/manifest-line.ts";
 import { asKubectl, survivesJson } from "../policy/manifests.ts";
@@ -65,7 +65,7 @@ export function readMeshFile(name: string, text: string): ReadFile {
       pathOutsideJson(value),
       "has a value that JSON cannot hold, such as .inf, a set, or an alias inside its own anchor",
     );
-  const result = match(MeshFile, value);
+  const result = matchSchema(MeshFile, value);
   if ("problem" in result) {
     const path = result.path.map(({ key }) => key as string | number);
     throw errorAt(path, result.problem);
@@ -75,8 +75,8 @@ export function readMeshFile(name: string, text: string): ReadFile {
     const { values, needs } = sharedValuesOf(manifests);
     const policies = values.map(([id, bytes], at) => ({
       id,
-      content: contentOf(jsonIn(bytes)),
-      level: (needs[at] as Need).level,
+      content: unwrapContent(jsonIn(bytes)),
+      level: (needs[at] as PendingRecord).level,
       manifest: manifests[at],
     }));
     return { ...result.output, policies, errorAt, placeOf: (path) => `${name}:${lineFor(path)}` };

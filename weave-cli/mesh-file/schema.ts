@@ -7,7 +7,7 @@ import { parseIp } from "../../base/ip.ts";
 import { listOf, textThat } from "../../base/json/schema.ts";
 import { isFields } from "../../base/json/values.ts";
 import { entriesMax, parseEntry } from "../../features/containers/allowlist.ts";
-import { nameOf } from "../../features/containers/dns-name.ts";
+import { normalizeDnsName } from "../../features/containers/dns-name.ts";
 import { approvalsMax } from "../../features/discovery/served-networks.ts";
 import { isOrigin, originsMax } from "../../features/host-access/ingress-rules.ts";
 import { defaultNetworkName, isNetworkName } from "../../features/networks/network.ts";
@@ -46,7 +46,7 @@ function isRoutable(text: string): boolean {
 
 const hostName = textThat(isHostName, "a host's name of 1 to 63 letters, digits and - _ .");
 const networkName = textThat(isNetworkName, "a network's name of up to 128 letters, digits and _ . -");
-const dnsName = textThat((name) => nameOf(name) !== undefined, "a DNS name, such as printer or *.apps");
+const dnsName = textThat((name) => normalizeDnsName(name) !== undefined, "a DNS name, such as printer or *.apps");
 const routable = "a network without host bits, /8 or smaller and not reserved, such as 192.168.5.0/24";
 const destination = textThat((given) => given === "default" || isRoutable(given), `default, or ${routable}`);
 

@@ -2,7 +2,7 @@
 import { hostArgument } from "../../api/host-label.ts";
 import type { ConnectionView, StatusView } from "../../api/status.ts";
 import { parseTarget } from "../../base/dial-target.ts";
-import { isDatagramLink, isTunnelLink } from "../../base/link-address.ts";
+import { isDatagramLink, isTunnelLinkAddress } from "../../base/link-address.ts";
 import { duration } from "../render.ts";
 
 /** Returns one connection for each host that the router cannot connect to, or that it has refused. */
@@ -22,7 +22,9 @@ export function failingConnections(status: StatusView): readonly ConnectionView[
  */
 export function needsTunnel(name: string | null, { peers }: Pick<StatusView, "peers">): boolean {
   const ends = peers.filter((peer) => peer.self || peer.id === name);
-  return ends.some(({ connections }) => connections.some(({ outbound, remote }) => outbound && isTunnelLink(remote)));
+  return ends.some(({ connections }) =>
+    connections.some(({ outbound, remote }) => outbound && isTunnelLinkAddress(remote)),
+  );
 }
 
 /** Whether the connection failed at an HTTP proxy or a TLS front end. */

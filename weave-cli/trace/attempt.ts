@@ -8,7 +8,7 @@ import { listPorts } from "../../host/containers/attachment.ts";
 import { listAddresses } from "../../host/netlink/address.ts";
 import { type Route, routeTo } from "../../host/netlink/route.ts";
 import { listNamespaces } from "../../host/netns.ts";
-import type { Fate, Probe } from "../../host/probe/probe.ts";
+import type { Fate, PacketProbe } from "../../host/probe/probe.ts";
 import type { RulePlace } from "../../host/probe/trace.ts";
 import { run } from "../../host/run.ts";
 import { resolveContainer } from "../../host/runtimes/container.ts";
@@ -22,7 +22,7 @@ export interface Sender {
   readonly route: Route | undefined;
 }
 
-export type Service = Pick<Probe, "protocol" | "port">;
+export type Service = Pick<PacketProbe, "protocol" | "port">;
 
 export type Attempt =
   /** `refused` means that the answer was a TCP reset, or an ICMP error with the same meaning. */
@@ -134,7 +134,7 @@ async function connect(
   return stdout === "answered" || stdout === "refused" ? stdout : "silent";
 }
 
-async function send(probe: Probe, patienceMs: number): Promise<Attempt> {
+async function send(probe: PacketProbe, patienceMs: number): Promise<Attempt> {
   try {
     const [{ fate, answer } = {}]: readonly { fate?: Fate; answer?: Fate | undefined }[] = await sendAnnouncedProbes(
       [probe],

@@ -7,7 +7,7 @@ import type { DenialReason, OutcomeView } from "../../api/decision.ts";
 import type { TraceView } from "../../api/diagnosis.ts";
 import type { MemberView } from "../../api/members.ts";
 import { anonymousClient } from "../../api/policy-types.ts";
-import { isWeaves, placeText } from "../../host/probe/trace.ts";
+import { isWeaveTable, placeText } from "../../host/probe/trace.ts";
 import { serverName, stopText } from "../diagnosis/decision-text.ts";
 import type { Attempt, Sender, Service } from "./attempt.ts";
 import { defaultNetwork, type End } from "./ends.ts";
@@ -114,7 +114,7 @@ function packetText({ protocol, port }: Service): string {
 function dropVerdict({ by, isAnswer }: Extract<Attempt, { kind: "dropped" }>, outcome: Connection["outcome"]): Verdict {
   const drop = `${placeText(by)} on this host drops the ${isAnswer ? "answer" : "packet"}`;
   const verdict = failure("rule", `${drop}. nft -a list ruleset shows the rules`);
-  if (!isWeaves(by) || outcome?.verdict !== "allowed") return verdict;
+  if (!isWeaveTable(by) || outcome?.verdict !== "allowed") return verdict;
   return {
     ...verdict,
     contradiction: `this connection should be allowed, but the rule is weave's. ${report("this host")}`,

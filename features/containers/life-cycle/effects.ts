@@ -7,10 +7,10 @@ import type { Cidr, Ipv4 } from "../../../base/address.ts";
 import type { EventOutput } from "../../../base/machine.ts";
 import type { PortLocation } from "../container-kernel.ts";
 import type { FollowedRuntime } from "../container-spec.ts";
-import type { Description, Reported } from "../descriptions.ts";
+import type { ContainerDescription, Reported } from "../descriptions.ts";
 import type { EndpointRow, RowName } from "../endpoint-row.ts";
 import type { AddressOwner } from "../owners.ts";
-import type { Settings } from "../settings.ts";
+import type { ContainerSettings } from "../settings.ts";
 import type { Attach, Joining } from "./requests.ts";
 
 /** Each effect with its arguments and its result. */
@@ -43,7 +43,10 @@ export interface Effects {
   /**
    * Reads the container's settings from its labels or from the store. `aliases` holds the DNS names in these settings.
    */
-  describe(container: Reported, changes?: Settings): { description: Description; aliases: readonly RowName[] };
+  describe(
+    container: Reported,
+    changes?: ContainerSettings,
+  ): { description: ContainerDescription; aliases: readonly RowName[] };
   /** Refuses a row whose address is still reserved for a container with other labels. */
   checkLease(row: EndpointRow): void;
   /** Stores the container, and leases its addresses to it. */
@@ -78,31 +81,31 @@ export interface Effects {
    * Writes the features' declared state into the namespace of the port's container. It throws only if state that
    * protects the container is missing.
    */
-  configure(port: string): Outcome;
+  configure(port: string): JobOutcome;
   /** Discards the packets that wait in the container's kernel for a neighbour's MAC. */
   dropWaitingPackets(netns: string): void;
 
   /** Inspects a container in its runtime once, and applies the result. */
-  refresh(runtime: FollowedRuntime, id: string): Outcome;
+  refresh(runtime: FollowedRuntime, id: string): JobOutcome;
   /** Fails if the request's caller has gone away, because nobody would then learn of the new interface. */
   checkCaller(): void;
   log(event: EventOutput): void;
 }
 
 /** The outcome of one attempt at a `Job`. The machine repeats a job until `isDone` is true. */
-export interface Outcome {
+export interface JobOutcome {
   readonly isDone: boolean;
   /** Why the attempt failed, as a sentence for `weave status`. */
   readonly problem?: string | undefined;
 }
 
-export interface Effect<Name extends keyof Effects = keyof Effects> {
+export interface LifeCycleEffect<Name extends keyof Effects = keyof Effects> {
   readonly name: Name;
   readonly args: Parameters<Effects[Name]>;
 }
 
 /** A sequence of effects. The machine resumes it with the result of each, or throws the effect's error into it. */
-export type Steps<Result = void> = Generator<Effect, Result, unknown>;
+export type Steps<Result = void> = Generator<LifeCycleEffect, Result, unknown>;
 
 export function* effect<Name extends keyof Effects>(
   name: Name,

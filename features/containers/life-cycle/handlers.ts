@@ -15,8 +15,8 @@ import { declareClosedPorts } from "../closed-ports.ts";
 import type { ContainerKernel } from "../container-kernel.ts";
 import { assertOwnMacs, chosenMac, macFor } from "../container-mac.ts";
 import type { ContainerNames } from "../container-names.ts";
-import { settingsIn } from "../descriptions.ts";
-import { idOf } from "../endpoint-row.ts";
+import { effectiveSettings } from "../descriptions.ts";
+import { visibleContainerId } from "../endpoint-row.ts";
 import type { EndpointTable } from "../endpoint-table.ts";
 import type { HostRecord } from "../host-record.ts";
 import type { Namespaces } from "../namespaces.ts";
@@ -60,7 +60,7 @@ export function rowHandlers({ table, record }: Pick<HandlerDeps, "table" | "reco
     advance: ([rows]) => table.putWithoutNotice(rows),
     commit: ([rows]) => table.commit(rows),
     remove: ([ports]) => table.remove(ports),
-    publish: ([row]) => record.publish(idOf(row)),
+    publish: ([row]) => record.publish(visibleContainerId(row)),
   } satisfies Partial<EffectHandlers>;
 }
 
@@ -94,7 +94,7 @@ function ruleHandlers({ stored, names, datapath, hooks, kernel, table }: Handler
   return {
     async describe([container, changes]) {
       const description = await stored.describe(container, changes);
-      return { description, aliases: names.ofSettings(settingsIn(description)) };
+      return { description, aliases: names.ofSettings(effectiveSettings(description)) };
     },
     async admit([row], signal) {
       await datapath.changedOver();

@@ -7,7 +7,7 @@ import { ownerBy } from "../owners.ts";
 import { a, closedPort, inSandbox, lifeCycleOver, MemoryMesh, rowOf } from "../testing/memory-mesh.ts";
 import { rowHandlers } from "./handlers.ts";
 import { EndpointMachine, type EndpointOutput } from "./machine.ts";
-import type { Attach, Report, Request } from "./requests.ts";
+import type { Attach, LifeCycleRequest, ReportRequest } from "./requests.ts";
 import type { EffectHandlers } from "./shell.ts";
 
 const labelled = { namespace: "shop", labels: { app: "db" } };
@@ -25,7 +25,7 @@ const attachSecond: Attach = {
   namespace: { netns: "/db", identity: "of db" },
 };
 const container = { id: "db", name: "db", runtime: "podman" } as const;
-const reportFirst: Report = { kind: "report", ports: { [first.hostInterface]: {} }, container };
+const reportFirst: ReportRequest = { kind: "report", ports: { [first.hostInterface]: {} }, container };
 
 /** A host with `row`, on which the first effect named `failing` fails. `done` has each effect, with the phase of the last row. */
 function hostWith(row = first, failing?: string, handlers: Partial<EffectHandlers> = {}) {
@@ -162,7 +162,7 @@ test("the requests of one container wait for each other, and for no other contai
   const other = rowOf("web", "10.32.0.3");
   table.put([second, other]);
   const machine = new EndpointMachine(table);
-  const requests: readonly Request[] = [
+  const requests: readonly LifeCycleRequest[] = [
     { kind: "refresh", runtime: "podman", id: "db" },
     ...[first, second, second, other].map(({ hostInterface: port }) => ({ kind: "configure", port }) as const),
   ];

@@ -7,11 +7,11 @@
 import { pushAll } from "../../../base/lists.ts";
 import { type EventOutput, event, type Machine, type Wake } from "../../../base/machine.ts";
 import { type Millis, never } from "../../../base/time.ts";
-import { identityOf, sandboxOf } from "../../../host/containers/attachment.ts";
+import { sandboxOf, sharedContainerId } from "../../../host/containers/attachment.ts";
 import type { Rows } from "../endpoint-table.ts";
 import { type AddressOwner, portOf } from "../owners.ts";
-import { type Effect, effect, type Outcome, type Steps } from "./effects.ts";
-import type { Job, Request } from "./requests.ts";
+import { effect, type JobOutcome, type LifeCycleEffect, type Steps } from "./effects.ts";
+import type { Job, LifeCycleRequest } from "./requests.ts";
 import { attach, changeNames, detach, report, reportEgress, sweep, takeMac } from "./steps.ts";
 
 /** How an effect or a request has ended. */
@@ -19,7 +19,7 @@ export type Settled = { readonly value: unknown } | { readonly error: unknown };
 
 export type EndpointInput =
   /** A new request. `caller` is a unique number, which the reply carries. */
-  | { readonly kind: "request"; readonly caller: number; readonly request: Request }
+  | { readonly kind: "request"; readonly caller: number; readonly request: LifeCycleRequest }
   | { readonly kind: "result"; readonly operation: number; readonly settled: Settled }
   | Wake;
 
@@ -29,7 +29,7 @@ export type EndpointOutput =
       readonly kind: "effect";
       readonly operation: number;
       readonly caller: number | undefined;
-      readonly effect: Effect;
+      readonly effect: LifeCycleEffect;
     }
   | { readonly kind: "reply"; readonly caller: number; readonly settled: Settled }
   | EventOutput;
@@ -44,7 +44,7 @@ export interface EndpointStatus {
 }
 
 interface Waiting {
-  readonly request: Request;
+  readonly request: LifeCycleRequest;
   /** The callers that wait for the reply. Only a job can have several, because equal jobs in the queue are merged. */
   readonly callers: number[];
 }
@@ -117,12 +117,12 @@ export class EndpointMachine implements Machine<EndpointInput, EndpointOutput, E
    * Returns the requests that are queued or running, and the failed jobs whose problem is not reported yet. A job that
    * only waits for its runtime is left out between its attempts, because that can last indefinitely.
    */
-  unfinished(): ReadonlySet<Request> {
+  unfinished(): ReadonlySet<LifeCycleRequest> {
     const quiet = [...this.#retries.values()].filter(({ isQuiet }) => isQuiet).map(({ job }) => job);
     return new Set([...[...this.#waiting, ...this.#running.values()].map(({ request }) => request), ...quiet]);
   }
 
-  #enqueue(request: Request, callers: number[]): void {
+  #enqueue(request: LifeCycleRequest, callers: number[]): void {
     const name = isJob(request) ? nameOf(request) : undefined;
     const equal = this.#waiting.find((waiting) => isJob(waiting.request) && nameOf(waiting.request) === name);
     if (equal === undefined) this.#waiting.push({ request, callers });
@@ -182,7 +182,7 @@ export class EndpointMachine implements Machine<EndpointInput, EndpointOutput, E
    * Schedules the next attempt of a failed job. The pause doubles up to one second. Later it is a tenth of the time for
    * which the job has been failing, up to `pauseMsMax`.
    */
-  #planRetry(now: Millis, job: Job, outcome: Outcome): void {
+  #planRetry(now: Millis, job: Job, outcome: JobOutcome): void {
     const before = this.#retries.get(nameOf(job));
     this.#retries.delete(nameOf(job));
     if (outcome.isDone) return;
@@ -197,7 +197,7 @@ export class EndpointMachine implements Machine<EndpointInput, EndpointOutput, E
   }
 }
 
-function stepsOf(rows: Rows, request: Request): Steps<unknown> {
+function stepsOf(rows: Rows, request: LifeCycleRequest): Steps<unknown> {
   switch (request.kind) {
     case "attach":
       return attach(rows, request);
@@ -225,11 +225,13 @@ function stepsOf(rows: Rows, request: Request): Steps<unknown> {
  * because Docker names an interface's container only later, and two ids may share one network namespace. The names are
  * computed again whenever a request might start.
  */
-function queuesOf(rows: Rows, request: Request): readonly string[] {
-  const ofId = (id: string | undefined) => (id === undefined ? [] : [identityOf({ containerId: id })]);
+function queuesOf(rows: Rows, request: LifeCycleRequest): readonly string[] {
+  const ofId = (id: string | undefined) => (id === undefined ? [] : [sharedContainerId({ containerId: id })]);
   const ofPort = (port: string) => {
     const row = rows.get(port);
-    return row === undefined ? [port] : [port, identityOf(row), sandboxOf(row) ?? port, row.inside?.identity ?? port];
+    return row === undefined
+      ? [port]
+      : [port, sharedContainerId(row), sandboxOf(row) ?? port, row.inside?.identity ?? port];
   };
   const ofOwner = (owner: AddressOwner) => [...ofId(owner.container), ...ofPort(portOf(owner))];
   switch (request.kind) {
@@ -263,7 +265,7 @@ function queuesOf(rows: Rows, request: Request): readonly string[] {
   }
 }
 
-function isJob(request: Request): request is Job {
+function isJob(request: LifeCycleRequest): request is Job {
   return request.kind === "refresh" || request.kind === "configure";
 }
 
@@ -271,6 +273,8 @@ function nameOf(job: Job): string {
   return `${job.kind} ${job.kind === "refresh" ? job.id : job.port}`;
 }
 
-function outcomeOf(settled: Settled): Outcome {
-  return "error" in settled ? { isDone: false, problem: (settled.error as Error).message } : (settled.value as Outcome);
+function outcomeOf(settled: Settled): JobOutcome {
+  return "error" in settled
+    ? { isDone: false, problem: (settled.error as Error).message }
+    : (settled.value as JobOutcome);
 }

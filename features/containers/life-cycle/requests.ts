@@ -12,9 +12,9 @@ import type { FollowedRuntime } from "../container-spec.ts";
 import type { Reported } from "../descriptions.ts";
 import type { EndpointRow, RowName } from "../endpoint-row.ts";
 import type { AddressOwner } from "../owners.ts";
-import type { Settings } from "../settings.ts";
+import type { ContainerSettings } from "../settings.ts";
 
-export type Request = Attach | Report | ReportEgress | TakeMac | ChangeNames | Detach | Sweep | Job;
+export type LifeCycleRequest = Attach | ReportRequest | ReportEgress | TakeMac | ChangeNames | Detach | Sweep | Job;
 
 /** A request to create a container's interface, or to change an existing one. */
 export interface Attach {
@@ -64,7 +64,7 @@ export interface Joining {
  * A request to apply a runtime's description of a container, or new settings from `weave attach`. It opens the
  * container's closed ports.
  */
-export interface Report {
+export interface ReportRequest {
   readonly kind: "report";
   /** The facts about each interface, keyed by port. A port that has no row is ignored. */
   readonly ports: Readonly<Record<string, Observed>>;
@@ -76,7 +76,7 @@ export interface Report {
   /** The path of the container's network namespace. Absent until the container runs. */
   readonly netns?: string | undefined;
   /** The settings that `weave attach` changes. */
-  readonly changes?: Settings | undefined;
+  readonly changes?: ContainerSettings | undefined;
 }
 
 /**

@@ -4,9 +4,9 @@ import { never } from "../../../base/time.ts";
 import type { FeatureContext } from "../../feature.ts";
 import type { EndpointRow } from "../endpoint-row.ts";
 import type { Rows } from "../endpoint-table.ts";
-import type { Effect, Effects } from "./effects.ts";
+import type { Effects, LifeCycleEffect } from "./effects.ts";
 import { type EndpointInput, EndpointMachine, type EndpointStatus, type Settled } from "./machine.ts";
-import type { Attach, Request } from "./requests.ts";
+import type { Attach, LifeCycleRequest } from "./requests.ts";
 
 /** A function for each effect. `signal` aborts when the request's caller has gone away. */
 export type EffectHandlers = {
@@ -29,7 +29,10 @@ export class LifeCycle implements Activity {
   readonly #handlers: EffectHandlers;
   readonly #callers = new Map<number, Caller>();
   /** The calls of `pending` that still wait, each with the work that was unfinished at its time. */
-  readonly #barriers = new Set<{ readonly work: ReadonlySet<Request | number>; readonly resolve: () => void }>();
+  readonly #barriers = new Set<{
+    readonly work: ReadonlySet<LifeCycleRequest | number>;
+    readonly resolve: () => void;
+  }>();
   #lastCaller = 0;
   #timer = { at: never, cancel: () => {} };
 
@@ -44,8 +47,8 @@ export class LifeCycle implements Activity {
    * @throws the errors of its effects
    */
   run(request: Attach, signal?: AbortSignal): Promise<EndpointRow>;
-  run(request: Exclude<Request, Attach>): Promise<void>;
-  run(request: Request, signal?: AbortSignal): Promise<unknown> {
+  run(request: Exclude<LifeCycleRequest, Attach>): Promise<void>;
+  run(request: LifeCycleRequest, signal?: AbortSignal): Promise<unknown> {
     return new Promise((resolve, reject) => {
       const caller = ++this.#lastCaller;
       this.#callers.set(caller, { signal, resolve, reject });
@@ -69,7 +72,7 @@ export class LifeCycle implements Activity {
   }
 
   /** The callers are included, because their requests reach the machine only in a later microtask. */
-  #unfinished(): ReadonlySet<Request | number> {
+  #unfinished(): ReadonlySet<LifeCycleRequest | number> {
     return new Set([...this.#machine.unfinished(), ...this.#callers.keys()]);
   }
 
@@ -98,7 +101,10 @@ export class LifeCycle implements Activity {
     this.#releaseBarriers();
   }
 
-  async #carryOut<Name extends keyof Effects>({ name, args }: Effect<Name>, signal?: AbortSignal): Promise<Settled> {
+  async #carryOut<Name extends keyof Effects>(
+    { name, args }: LifeCycleEffect<Name>,
+    signal?: AbortSignal,
+  ): Promise<Settled> {
     try {
       return { value: await this.#handlers[name](args, signal) };
     } catch (error) {

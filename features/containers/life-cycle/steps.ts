@@ -30,23 +30,23 @@ import { pushAll } from "../../../base/lists.ts";
 import { event } from "../../../base/machine.ts";
 import {
   dockerPartOf,
-  identityOf,
   isClosed,
   type Phase,
   sandboxOf,
+  sharedContainerId,
   startsClosed,
 } from "../../../host/containers/attachment.ts";
 import { portIdentityOf } from "../../../host/containers/port.ts";
 import { defaultNetwork } from "../../../host/devices/network-devices.ts";
 import { destinationsOf, routesNeedDefaultNetwork } from "../container-routes.ts";
-import { labelledIn, type Reported, settingsIn } from "../descriptions.ts";
-import { asStored, type EndpointRow, factsOf, withNames } from "../endpoint-row.ts";
+import { effectiveSettings, labelledIn, type Reported } from "../descriptions.ts";
+import { asStored, type EndpointRow, rowFacts, withNames } from "../endpoint-row.ts";
 import type { Rows } from "../endpoint-table.ts";
 import { withLabels } from "../labelled.ts";
 import { type AddressOwner, ownerBy, portOf } from "../owners.ts";
 import { requestIn } from "../placement.ts";
-import { assertPublishable, displayName, entriesOf } from "../record-entry.ts";
-import type { Settings } from "../settings.ts";
+import { assertPublishable, displayName, recordEntriesOf } from "../record-entry.ts";
+import type { ContainerSettings } from "../settings.ts";
 import { type Effects, effect, type Steps } from "./effects.ts";
 import type {
   Attach,
@@ -54,8 +54,8 @@ import type {
   Detach,
   Joining,
   Observed,
-  Report,
   ReportEgress,
+  ReportRequest,
   Sweep,
   TakeMac,
 } from "./requests.ts";
@@ -82,7 +82,7 @@ export function* attach(rows: Rows, request: Attach): Steps<EndpointRow> {
       pushAll(granted, yield* effect("allocate", owner, requestIn(network, requested), joining.leaseKey));
     yield* effect("checkCaller");
     const key = { containerId: joining.id, interface: joining.interface, hostInterface: port };
-    const facts = factsOf(rows.ofContainer(key)[0] ?? { name: identityOf(key) });
+    const facts = rowFacts(rows.ofContainer(key)[0] ?? { name: sharedContainerId(key) });
     const row: EndpointRow = {
       ...(existing ?? { ...key, ...facts, phase: "allocated", network: network.number, names: [] }),
       ...(yield* effect("place", joining, distinct([...(existing?.addresses ?? []), ...granted]), existing?.mac)),
@@ -92,7 +92,7 @@ export function* attach(rows: Rows, request: Attach): Steps<EndpointRow> {
       ...joining.spec,
       ...withLabels(facts, joining.labelled),
     };
-    entriesOf(row).forEach(assertPublishable);
+    recordEntriesOf(row).forEach(assertPublishable);
     yield* effect("checkMacs", row);
     yield* effect("admit", row);
     yield* change(rows, [row], existing ? plugAgain(row, joining, existing) : plugNew(row, joining));
@@ -132,7 +132,7 @@ function* plugAgain(row: EndpointRow, joining: Joining, before: EndpointRow): St
  * Records the facts that a runtime reports about a container, and applies its labels. If the labels are refused, a
  * closed port stays closed, and an open port keeps its earlier settings.
  */
-export function* report(rows: Rows, { ports, container, netns, changes }: Report): Steps {
+export function* report(rows: Rows, { ports, container, netns, changes }: ReportRequest): Steps {
   const present = () => presentRows(rows, Object.keys(ports));
   const awaited = present().filter((row) => row.inside === undefined && sandboxOf(row) !== undefined);
   const found = netns && awaited.length > 0 ? yield* effect("findInside", netns, awaited) : undefined;
@@ -156,7 +156,12 @@ export function* report(rows: Rows, { ports, container, netns, changes }: Report
   }
 }
 
-function* applyLabels(rows: Rows, before: readonly EndpointRow[], container: Reported, changes?: Settings): Steps {
+function* applyLabels(
+  rows: Rows,
+  before: readonly EndpointRow[],
+  container: Reported,
+  changes?: ContainerSettings,
+): Steps {
   const described = yield* effect("describe", container, changes);
   const wanted = before.map((row) => withDescription(rows, row, container, described));
   const isOpening = wanted.some(isClosed);
@@ -164,12 +169,12 @@ function* applyLabels(rows: Rows, before: readonly EndpointRow[], container: Rep
   const running = wanted.filter((row) => isClosed(row) && row.inside);
   for (const row of running) yield* routeIntoClosedPort(rows, row);
   const isOnDefaultNetwork = withSiblings(rows, wanted).some(({ network }) => network === defaultNetwork);
-  if (running.length > 0 && settingsIn(described.description).routes?.length && !isOnDefaultNetwork)
+  if (running.length > 0 && effectiveSettings(described.description).routes?.length && !isOnDefaultNetwork)
     throw routesNeedDefaultNetwork(container.name);
   for (const row of wanted) {
     // Check that the row can be published in the host's record. Leave out the DNS names from the runtime, because it
     // is too late to refuse those. The host's record warns if they exceed a limit.
-    entriesOf({ ...row, names: withNames(row, "runtime", []) }).forEach(assertPublishable);
+    recordEntriesOf({ ...row, names: withNames(row, "runtime", []) }).forEach(assertPublishable);
     yield* effect("checkLease", row);
     yield* effect("admit", row);
   }
@@ -233,7 +238,7 @@ export function* reportEgress(rows: Rows, { port, found }: ReportEgress): Steps 
  * the `Join` call of another network and not during that one, whichever comes first.
  */
 function mayLackRoutes(rows: Rows, row: EndpointRow): boolean {
-  if (!row.description || !settingsIn(row.description).routes?.length) return false;
+  if (!row.description || !effectiveSettings(row.description).routes?.length) return false;
   const onWeave = rows.all().filter((other) => sandboxOf(other) === sandboxOf(row) && other.network === defaultNetwork);
   // A starting container has yet to join `weave`. A running one has left it, and its routes have no effect.
   return onWeave.length === 0 ? row.inside === undefined : onWeave.some(isClosed);
@@ -263,7 +268,7 @@ export function* takeMac(rows: Rows, { owner, mac }: TakeMac): Steps {
 
 export function* changeNames(rows: Rows, { ports, namesFor }: ChangeNames): Steps {
   const wanted = presentRows(rows, ports).map((row) => ({ ...row, names: namesFor(row) }));
-  for (const row of wanted) entriesOf(row).forEach(assertPublishable);
+  for (const row of wanted) recordEntriesOf(row).forEach(assertPublishable);
   yield* change(rows, wanted, published(wanted));
 }
 
@@ -368,7 +373,7 @@ function withSiblings(rows: Rows, changed: readonly EndpointRow[]): readonly End
   if (source === undefined) return [];
   const ports = new Set(changed.map(({ hostInterface }) => hostInterface));
   const siblings = rows.ofContainer(source).filter((row) => !ports.has(row.hostInterface) && row.phase !== "leaving");
-  return [...changed, ...siblings.map((row) => ({ ...row, ...factsOf(source) }))];
+  return [...changed, ...siblings.map((row) => ({ ...row, ...rowFacts(source) }))];
 }
 
 function withObserved(row: EndpointRow, { runtimeNames, sandbox, rivals, ...facts }: Observed): EndpointRow {
@@ -388,7 +393,7 @@ function withDescription(
   container: Reported,
   { description, aliases }: ReturnType<Effects["describe"]>,
 ): EndpointRow {
-  const { allowed = row.allowed, routes = [] } = settingsIn(description);
+  const { allowed = row.allowed, routes = [] } = effectiveSettings(description);
   const docker = dockerPartOf(row);
   const destinations = row.network === defaultNetwork ? routes.flatMap(destinationsOf) : [];
   // Until the container runs, Docker adds the routes itself, from our response to `Join`. Record them in the sandbox.

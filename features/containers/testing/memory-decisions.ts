@@ -3,7 +3,7 @@
 import { type Cidr, parseCidr } from "../../../base/address.ts";
 import { Revision } from "../../../base/input.ts";
 import { type DecisionDeps, Decisions } from "../../decision/feature.ts";
-import type { Endpoint } from "../../decision/mesh.ts";
+import type { MeshInterface } from "../../decision/mesh.ts";
 import type { Contribution } from "../../decision/model.ts";
 import { containersContribution } from "../decision.ts";
 import type { DirectoryEntry } from "../directory.ts";
@@ -13,7 +13,7 @@ import type { MemoryHost } from "./memory-mesh.ts";
 export function decisionsOf(
   { context, directory }: MemoryHost,
   contributions: readonly Contribution[],
-  identityOf: (entry: DirectoryEntry) => Endpoint["identity"] = () => undefined,
+  identityOf: (entry: DirectoryEntry) => MeshInterface["identity"] = () => undefined,
 ): Decisions {
   const deps = {
     ...context,

@@ -15,7 +15,7 @@ export interface Entry {
 }
 
 /** The events of one container that result from one change of the listing. */
-export interface Change {
+export interface CatalogChange {
   readonly entry: Entry;
   /** Docker's names for the events, in their order. */
   readonly actions: readonly string[];
@@ -36,7 +36,7 @@ export class Catalog {
   /** The number that the next change will have. */
   nextChange = 0;
   readonly #self: PeerKey;
-  readonly #changes = new Map<number, Change>();
+  readonly #changes = new Map<number, CatalogChange>();
   readonly #entryCache = new WeakMap<ListedContainer, Entry>();
 
   constructor(networkName: string, self: PeerKey) {
@@ -50,7 +50,7 @@ export class Catalog {
     return this.nextChange - this.#changes.size;
   }
 
-  change(number: number): Change | undefined {
+  change(number: number): CatalogChange | undefined {
     return this.#changes.get(number);
   }
 
@@ -80,7 +80,7 @@ export class Catalog {
     return candidates.find((found) => found.length > 0) ?? [];
   }
 
-  #record(change: Change): void {
+  #record(change: CatalogChange): void {
     if (this.#changes.size === changesMax) this.#changes.delete(this.oldestChange);
     this.#changes.set(this.nextChange++, change);
   }

@@ -4,7 +4,7 @@
  */
 import { version } from "../../../api/version.ts";
 import { formatCidr } from "../../../base/address.ts";
-import { type Catalog, type Change, type Entry, healthOf } from "./catalog.ts";
+import { type Catalog, type CatalogChange, type Entry, healthOf } from "./catalog.ts";
 
 /** The version that clients negotiate. Docker 29's client needs at least 1.44, and older clients choose their own. */
 export const apiVersion = "1.47";
@@ -98,7 +98,7 @@ export function networkDocument({ networkId, networkName, network }: Catalog) {
 }
 
 /** A line of `GET /events`. Clients of API 1.21 and before read the fields `status`, `id` and `from`. */
-export function eventDocument({ entry, unixMs }: Change, action: string) {
+export function eventDocument({ entry, unixMs }: CatalogChange, action: string) {
   const { labels, image } = entry.container;
   return {
     status: action,

@@ -3,7 +3,7 @@ import type { Millis } from "../../../base/time.ts";
 import type { Catalog } from "./catalog.ts";
 import { eventDocument } from "./documents.ts";
 import { eventTest, parseFilters } from "./filters.ts";
-import { Refusal } from "./refusal.ts";
+import { HttpRefusal } from "./refusal.ts";
 
 /**
  * A stream without `since` begins with the latest change if that is at most this old. Clients list the containers first
@@ -26,7 +26,7 @@ export class EventCursor {
     this.#passes = eventTest(parseFilters(query.get("filters") ?? ""));
     this.#sinceUnixMs = since ?? 0;
     this.untilUnixMs = parseTime(query, "until") ?? Number.POSITIVE_INFINITY;
-    if (this.#sinceUnixMs > this.untilUnixMs) throw new Refusal(400, "`since` must not be after `until`");
+    if (this.#sinceUnixMs > this.untilUnixMs) throw new HttpRefusal(400, "`since` must not be after `until`");
     const latest = catalog.change(catalog.nextChange - 1);
     const repeatsLatest = latest !== undefined && unixMs - latest.unixMs <= repeatMs;
     this.#next = since === undefined ? catalog.nextChange - Number(repeatsLatest) : catalog.oldestChange;
@@ -55,6 +55,6 @@ function parseTime(query: URLSearchParams, name: string): number | undefined {
   const text = query.get(name);
   if (!text) return undefined;
   if (!/^\d{1,12}(\.\d{1,9})?$/.test(text))
-    throw new Refusal(400, `invalid time '${name}=${text}': use seconds since 1970`);
+    throw new HttpRefusal(400, `invalid time '${name}=${text}': use seconds since 1970`);
   return Number(text) * 1_000;
 }

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { listed, listingOf, self } from "../testing/listings.ts";
 import { Catalog } from "./catalog.ts";
 import { compilePattern, containerTest, parseFilters, valuesMax } from "./filters.ts";
-import { Refusal } from "./refusal.ts";
+import { HttpRefusal } from "./refusal.ts";
 
 test("both of Docker's notations yield the values that were sent", () => {
   const values = fc.uniqueArray(fc.string(), { minLength: 1, maxLength: 4 });
@@ -36,7 +36,7 @@ test("any text is either a usable filter or the client's error", () => {
       try {
         [...catalog.entries.values()].filter(containerTest(parseFilters(text), catalog));
       } catch (error) {
-        expect(error).toBeInstanceOf(Refusal);
+        expect(error).toBeInstanceOf(HttpRefusal);
       }
     }),
   );

@@ -4,7 +4,7 @@
  */
 import { isFields, parseJson } from "../../../base/json/values.ts";
 import { type Catalog, type Entry, healthOf } from "./catalog.ts";
-import { Refusal } from "./refusal.ts";
+import { HttpRefusal } from "./refusal.ts";
 
 /** The values of each filter, by its name. No list is empty. */
 export type Filters = ReadonlyMap<string, readonly string[]>;
@@ -22,7 +22,7 @@ export const valuesMax = 64;
  */
 export function parseFilters(text: string): Filters {
   const sent = text === "" || text === "null" ? {} : parseJson(text);
-  const malformed = new Refusal(400, 'invalid filter: expected JSON such as {"label":["key=value"]}');
+  const malformed = new HttpRefusal(400, 'invalid filter: expected JSON such as {"label":["key=value"]}');
   if (!isFields(sent)) throw malformed;
   const filters = new Map<string, readonly string[]>();
   let count = 0;
@@ -34,7 +34,7 @@ export function parseFilters(text: string): Filters {
     count += values.length;
   }
   if (count > valuesMax)
-    throw new Refusal(400, `invalid filter: ${count} values, but at most ${valuesMax} are allowed`);
+    throw new HttpRefusal(400, `invalid filter: ${count} values, but at most ${valuesMax} are allowed`);
   return filters;
 }
 
@@ -53,7 +53,7 @@ export function containerTest(filters: Filters, catalog: Catalog): Test<Entry> {
       const matches = compilePattern(value);
       return ({ name }) => matches(name) || matches(`/${name}`);
     },
-    network: (value) => () => isNetwork(catalog, value),
+    network: (value) => () => namesNetwork(catalog, value),
     status(value) {
       assertAmong("status", value, ["created", "restarting", "running", "removing", "paused", "exited", "dead"]);
       return () => value === "running";
@@ -89,7 +89,7 @@ export function networkTest(filters: Filters): Test<Catalog> {
 }
 
 /** Whether the text is the network's name, its id, or a prefix of the id. */
-export function isNetwork({ networkName, networkId }: Catalog, text: string): boolean {
+export function namesNetwork({ networkName, networkId }: Catalog, text: string): boolean {
   return text === networkName || (text !== "" && networkId.startsWith(text));
 }
 
@@ -97,7 +97,7 @@ function compile<Item>(filters: Filters, vocabulary: Vocabulary<Item>): Test<Ite
   const tests = Array.from(filters, ([name, values]): Test<Item> => {
     const compileValue = Object.hasOwn(vocabulary, name) ? vocabulary[name] : undefined;
     if (compileValue === undefined)
-      throw new Refusal(400, `invalid filter '${name}': use ${Object.keys(vocabulary).join(", ")}`);
+      throw new HttpRefusal(400, `invalid filter '${name}': use ${Object.keys(vocabulary).join(", ")}`);
     const ofValues = values.map(compileValue);
     return (item) => (name === "label" ? ofValues.every((test) => test(item)) : ofValues.some((test) => test(item)));
   });
@@ -105,7 +105,7 @@ function compile<Item>(filters: Filters, vocabulary: Vocabulary<Item>): Test<Ite
 }
 
 function assertAmong(name: string, value: string, valid: readonly string[]): void {
-  if (!valid.includes(value)) throw new Refusal(400, `invalid filter '${name}=${value}': use ${valid.join(", ")}`);
+  if (!valid.includes(value)) throw new HttpRefusal(400, `invalid filter '${name}=${value}': use ${valid.join(", ")}`);
 }
 
 function labelTest(text: string): Test<Entry> {
@@ -120,7 +120,7 @@ function imageTest(name: string): Test<Entry> {
 
 function portTest(text: string): Test<Entry> {
   const [, first, last = first, wanted = "tcp"] = /^(\d+)(?:-(\d+))?(?:\/(tcp|udp|sctp))?$/.exec(text) ?? [];
-  if (first === undefined) throw new Refusal(400, `invalid filter 'expose=${text}': use PORT[-PORT][/PROTOCOL]`);
+  if (first === undefined) throw new HttpRefusal(400, `invalid filter 'expose=${text}': use PORT[-PORT][/PROTOCOL]`);
   const [from, to] = [Number(first), Number(last)];
   return ({ container }) =>
     container.exposedPorts.some(({ port, protocol }) => protocol === wanted && port >= from && port <= to);
@@ -134,7 +134,7 @@ function portTest(text: string): Test<Entry> {
 export function compilePattern(pattern: string): Test<string> {
   const [, start, body, end] = /^(\^?)((?:[\w@/-]|\\[.@/-]|\.\*?)*)(\$?)$/.exec(pattern) ?? [];
   if (body === undefined)
-    throw new Refusal(400, `invalid filter 'name=${pattern}': only the operators ^ $ . and .* are supported`);
+    throw new HttpRefusal(400, `invalid filter 'name=${pattern}': only the operators ^ $ . and .* are supported`);
   // The parts between the wildcards have fixed lengths, so the leftmost match of each is always the best one.
   const sources = `${start}${body}${end}`.split(".*").filter((source) => source !== "");
   const parts = sources.map((source) => new RegExp(source, "gs"));

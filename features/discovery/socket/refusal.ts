@@ -1,5 +1,5 @@
 /** An error that the client gets as an HTTP status and `{"message": ...}`, which Docker's clients print. */
-export class Refusal extends Error {
+export class HttpRefusal extends Error {
   readonly status: number;
 
   constructor(status: number, message: string) {

@@ -4,7 +4,7 @@ import type { ListedContainer } from "../listing.ts";
 import { listed, listingOf, self } from "../testing/listings.ts";
 import { Catalog } from "./catalog.ts";
 import type { EventCursor } from "./event-cursor.ts";
-import { Refusal } from "./refusal.ts";
+import { HttpRefusal } from "./refusal.ts";
 import { route } from "./routes.ts";
 
 const now = 3_000_000;
@@ -21,7 +21,7 @@ function get(catalog: Catalog, target: string, method = "GET") {
     const reply = route(catalog, method, target, now);
     return "json" in reply ? JSON.parse(JSON.stringify(reply.json)) : reply;
   } catch (error) {
-    if (error instanceof Refusal) return `${error.status} ${error.message}`;
+    if (error instanceof HttpRefusal) return `${error.status} ${error.message}`;
     throw error;
   }
 }

@@ -3,8 +3,8 @@ import { abridged } from "../../../base/lists.ts";
 import type { Catalog, Entry } from "./catalog.ts";
 import { containerInspection, containerSummary, infoDocument, networkDocument, versionDocument } from "./documents.ts";
 import { EventCursor } from "./event-cursor.ts";
-import { containerTest, isNetwork, networkTest, parseFilters } from "./filters.ts";
-import { Refusal } from "./refusal.ts";
+import { containerTest, namesNetwork, networkTest, parseFilters } from "./filters.ts";
+import { HttpRefusal } from "./refusal.ts";
 
 export type Reply = { readonly text: string } | { readonly json: unknown } | { readonly events: EventCursor };
 
@@ -20,7 +20,7 @@ export function route(catalog: Catalog, method: string, target: string, unixMs: 
   // The fields that this socket serves are the same in all versions of the API.
   const path = versioned.replace(/^\/v\d+\.\d+(?=\/)/, "");
   if (method !== "GET" && method !== "HEAD")
-    throw new Refusal(403, `weave's discovery socket is read-only: ${method} ${path} is not allowed`);
+    throw new HttpRefusal(403, `weave's discovery socket is read-only: ${method} ${path} is not allowed`);
   const query = new URLSearchParams(search);
   const filters = () => parseFilters(query.get("filters") ?? "");
 
@@ -36,18 +36,19 @@ export function route(catalog: Catalog, method: string, target: string, unixMs: 
   const [, container] = /^\/containers\/(.+)\/json$/.exec(path) ?? [];
   if (container !== undefined) return { json: containerInspection(catalog, findContainer(catalog, decode(container))) };
   const [, network] = /^\/networks\/([^/]+)$/.exec(path) ?? [];
-  if (network === undefined) throw new Refusal(404, `weave's discovery socket has no ${path}; it serves ${supported}`);
-  if (isNetwork(catalog, decode(network))) return { json: networkDocument(catalog) };
-  throw new Refusal(404, `network ${decode(network)} not found: this socket serves only ${catalog.networkName}`);
+  if (network === undefined)
+    throw new HttpRefusal(404, `weave's discovery socket has no ${path}; it serves ${supported}`);
+  if (namesNetwork(catalog, decode(network))) return { json: networkDocument(catalog) };
+  throw new HttpRefusal(404, `network ${decode(network)} not found: this socket serves only ${catalog.networkName}`);
 }
 
 /** Returns the containers that the query selects, the newest first. */
 function listContainers(catalog: Catalog, query: URLSearchParams): readonly Entry[] {
   for (const name of ["since", "before"])
-    if (query.get(name)) throw new Refusal(400, `weave's discovery socket does not support the parameter ${name}`);
+    if (query.get(name)) throw new HttpRefusal(400, `weave's discovery socket does not support the parameter ${name}`);
   const filters = parseFilters(query.get("filters") ?? "");
   const count = Number(query.get("limit"));
-  if (!Number.isInteger(count)) throw new Refusal(400, `invalid limit '${query.get("limit")}': use an integer`);
+  if (!Number.isInteger(count)) throw new HttpRefusal(400, `invalid limit '${query.get("limit")}': use an integer`);
   // caddy-docker-proxy uses every container that it gets, whatever its health, so the default list has only those in
   // rotation. As in Docker, a limit or a status filter implies `all`.
   const isAll = isTrue(query.get("all")) || count > 0 || filters.has("status") || filters.has("health");
@@ -65,11 +66,11 @@ function findContainer(catalog: Catalog, text: string): Entry {
       found.map(({ name }) => name),
       5,
     );
-    throw new Refusal(400, `${text} matches several containers: ${names}`);
+    throw new HttpRefusal(400, `${text} matches several containers: ${names}`);
   }
   if (found[0] !== undefined) return found[0];
   const rule = `those on the network ${catalog.networkName} that have the label weave.share-labels=true`;
-  throw new Refusal(404, `No such container: ${text}. Weave lists only ${rule}`);
+  throw new HttpRefusal(404, `No such container: ${text}. Weave lists only ${rule}`);
 }
 
 /** Reads a boolean parameter as Docker does. */
@@ -81,6 +82,6 @@ function decode(segment: string): string {
   try {
     return decodeURIComponent(segment);
   } catch {
-    throw new Refusal(400, `invalid percent-encoding in ${segment}`);
+    throw new HttpRefusal(400, `invalid percent-encoding in ${segment}`);
   }
 }

@@ -6,7 +6,7 @@ import type { Millis } from "../../../base/time.ts";
 import type { Catalog } from "./catalog.ts";
 import { apiVersion } from "./documents.ts";
 import type { EventCursor } from "./event-cursor.ts";
-import { Refusal } from "./refusal.ts";
+import { HttpRefusal } from "./refusal.ts";
 import { route } from "./routes.ts";
 import type { Throttle } from "./throttle.ts";
 
@@ -119,8 +119,10 @@ export class DockerApiServer {
       else if (method === "HEAD") this.#send(response, 200, "application/json", "");
       else this.#stream(socket, response, reply.events);
     } catch (error) {
-      if (!(error instanceof Refusal)) ignoreError("discovery-client-gets-internal-error");
-      this.#sendJson(response, error instanceof Refusal ? error.status : 500, { message: (error as Error).message });
+      if (!(error instanceof HttpRefusal)) ignoreError("discovery-client-gets-internal-error");
+      this.#sendJson(response, error instanceof HttpRefusal ? error.status : 500, {
+        message: (error as Error).message,
+      });
     }
   }
 
@@ -140,7 +142,7 @@ export class DockerApiServer {
 
   #stream(connection: Socket, response: ServerResponse, cursor: EventCursor): void {
     if (this.#streams.size >= streamsMax)
-      throw new Refusal(429, `this socket already has ${streamsMax} event streams, which is the limit`);
+      throw new HttpRefusal(429, `this socket already has ${streamsMax} event streams, which is the limit`);
     const sendNext = () => {
       if (response.writableEnded || response.destroyed) return;
       // A client that has missed events is disconnected, so that it lists the containers again.

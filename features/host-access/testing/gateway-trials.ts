@@ -1,7 +1,7 @@
 /** Trials for the translations of gateway.ts. A packet with the host's address passes the policies that allow the host. */
 import { type Cidr, parseAddressWithPrefix } from "../../../base/address.ts";
 import { type Layout, type Packet, type SetUp, setUpOf, trials } from "../../../host/testing/packet-bench.ts";
-import { translationTable } from "../gateway.ts";
+import { sourceNatTable } from "../gateway.ts";
 
 /** `leaver` is in the subnet whose packets leave, and `served` in the one that others enter. `astray` is in that subnet, but behind eth0. */
 const families = [
@@ -52,7 +52,7 @@ const layout: Layout = {
 };
 
 const dual = (ipv4: string, ipv6: string) => ({ ipv4: parseAddressWithPrefix(ipv4) as Cidr, ipv6 });
-const table = translationTable("weave", {
+const table = sourceNatTable("weave", {
   range: dual("10.32.0.0/13", "fd00::/96"),
   leaving: [dual("10.32.0.0/24", "fd00::/112")],
   entering: [dual("10.32.1.0/24", "fd00::1:0/112")],

@@ -7,15 +7,15 @@
 import type { NamedPort } from "../../../api/policy-types.ts";
 import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
 import { getOrCreate } from "../../../base/maps.ts";
-import { counterNamed, decide, goto, match, set } from "../../../host/nftables/rules.ts";
+import { counterNamed, goto, match, set, verdictMap } from "../../../host/nftables/rules.ts";
 import { addressType } from "../../../host/nftables/types.ts";
-import { addressOf, version } from "../objects/ip.ts";
-import type { Direction, Rule } from "../objects/policy.ts";
+import { addressOf, setSuffixes } from "../objects/ip.ts";
+import type { Direction, PolicyRule } from "../objects/policy.ts";
 import { domainNameRules } from "./domain-names.ts";
 import { unmatched } from "./frame.ts";
-import { nameOf } from "./names.ts";
+import { generatedName } from "./names.ts";
 import { portRules } from "./ports.ts";
-import type { RuleGroup, Table } from "./rule-set.ts";
+import type { PolicySet, RuleGroup } from "./rule-set.ts";
 import type { SubjectGroup, SubjectGroups } from "./subject-groups.ts";
 import { decidingWithoutPort } from "./tiers.ts";
 import { stepsOf, type Work } from "./work.ts";
@@ -27,7 +27,7 @@ export interface PeerIdentity {
    * name.
    */
   readonly key: string;
-  readonly isNamedBy: (rule: Rule) => boolean;
+  readonly isNamedBy: (rule: PolicyRule) => boolean;
   /**
    * The identity to fall back on, which is matched by a subset of the rules that match this identity. If absent, the
    * fallback is the identity `anyone`.
@@ -70,11 +70,11 @@ interface Member {
 
 /** The rules of one selected pod that can apply to one peer, in the order in which they decide. */
 interface Candidates {
-  readonly matching: readonly Rule[];
+  readonly matching: readonly PolicyRule[];
   /**
    * The `matching` rules, plus those that match only if one of their `domainNames` has resolved to the peer's address.
    */
-  readonly possible: readonly Rule[];
+  readonly possible: readonly PolicyRule[];
 }
 
 /** The nftables rules that decide by port, once the subject and the peer are known. Many classes share one object. */
@@ -85,8 +85,8 @@ export interface PortVerdict {
 }
 
 /** The name of the counter of new connections that a rule accepted or denied. */
-export function counterOf({ id }: Rule): string {
-  return nameOf("rule", id);
+export function counterOf({ id }: PolicyRule): string {
+  return generatedName("rule", id);
 }
 
 /**
@@ -158,14 +158,14 @@ export class Classes {
     otherwise: string,
   ): Pick<PeerClass, "verdict" | "ruleGroups"> {
     const direction = this.#direction;
-    const tables: (readonly [string, Table])[] = [];
-    const name = nameOf(direction, key);
+    const tables: (readonly [string, PolicySet])[] = [];
+    const name = generatedName(direction, key);
     const rules = spoken.flatMap((family) => {
       const elements = [...members.values()].map((member) => member.elements[family]);
       if (elements.every(({ size }) => size === 0)) return [];
-      const table = `${name}_${version[family]}`;
+      const table = `${name}_${setSuffixes[family]}`;
       tables.push([table, { key: addressType[family], data: "verdict", elements }]);
-      return [[decide(addressOf(direction === "ingress" ? "server" : "client", family), set(table))]];
+      return [[verdictMap(addressOf(direction === "ingress" ? "server" : "client", family), set(table))]];
     });
     if (rules.length === 0) return { verdict: otherwise, ruleGroups: [] };
     const chains = [[name, [...rules, [goto(otherwise)]]]] as const;
@@ -189,7 +189,7 @@ export class Classes {
 
   #makePorts({ matching, possible }: Candidates, named: readonly NamedPort[]): PortVerdict {
     const counting = new Map<string, RuleGroup>();
-    const chainOf = (rule: Rule | undefined) => {
+    const chainOf = (rule: PolicyRule | undefined) => {
       if (rule === undefined) return unmatched[this.#direction];
       const counter = counterOf(rule);
       // Count only new connections: after a change of policies, one packet of each established connection passes here
@@ -213,7 +213,7 @@ export class Classes {
     const otherwise = chainOf(decidingWithoutPort(matching));
     if (rules.length === 0) return { verdict: otherwise, ruleGroups: [...counting] };
     const chain = [...rules, [goto(otherwise)]];
-    const name = nameOf(`${this.#direction}_ports`, JSON.stringify(chain));
+    const name = generatedName(`${this.#direction}_ports`, JSON.stringify(chain));
     return { verdict: name, ruleGroups: [...counting, [name, { chains: [[name, chain]] }]] };
   }
 }
@@ -221,7 +221,7 @@ export class Classes {
 /**
  * Adds the group's rules with `domainNames` to `matching`, in rule order. Returns `matching` itself if there are none.
  */
-function withDomainNames(matching: readonly Rule[], { rules }: SubjectGroup): readonly Rule[] {
+function withDomainNames(matching: readonly PolicyRule[], { rules }: SubjectGroup): readonly PolicyRule[] {
   if (rules.every(({ domainNames }) => domainNames === undefined)) return matching;
   const certain = new Set(matching);
   return rules.filter((rule) => rule.domainNames !== undefined || certain.has(rule));

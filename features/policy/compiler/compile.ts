@@ -10,15 +10,15 @@
 import { familyOf, type IpFamily, ipFamilies, isIp } from "../../../base/ip.ts";
 import { addressType } from "../../../host/nftables/types.ts";
 import type { Cluster } from "../objects/cluster.ts";
-import { version } from "../objects/ip.ts";
+import { setSuffixes } from "../objects/ip.ts";
 import type { Pod } from "../objects/pod.ts";
 import { type Direction, directions } from "../objects/policy.ts";
 import { CostlyNamespaces } from "./costly-namespaces.ts";
 import { DirectionRules } from "./direction-rules.ts";
 import { resolvedSets } from "./domain-names.ts";
-import { frameOf, fromHost, fromHostRules, toHost, toHostRules, toNodeOf } from "./frame.ts";
-import type { RuleGroup, RuleSet, Table } from "./rule-set.ts";
-import { areSame, type Subject, type Subjects, subjectsOf, withContested, withUnidentified } from "./subjects.ts";
+import { buildFrame, buildToNodeRules, fromHost, fromHostRules, toHost, toHostRules } from "./frame.ts";
+import type { PolicySet, RuleGroup, RuleSet } from "./rule-set.ts";
+import { areSame, type PolicySubject, type Subjects, subjectsOf, withContested, withUnidentified } from "./subjects.ts";
 import { byDefault } from "./tiers.ts";
 import { namespaceStepsMax, TooMuchWork, Work } from "./work.ts";
 
@@ -46,7 +46,7 @@ const unmeasuredStepsMax = namespaceStepsMax / 4;
 const none: readonly string[] = [];
 
 export class Compiler {
-  readonly #frames = { kubernetes: frameOf(false), mesh: frameOf(true) };
+  readonly #frames = { kubernetes: buildFrame(false), mesh: buildFrame(true) };
   readonly #directions = new Map<Direction, DirectionRules>();
   #from: Pick<Cluster, "here" | "policies" | "namespaces" | "egressAddresses" | "unidentified"> | undefined;
   #known = new WeakMap<Pod, Subjects>();
@@ -85,7 +85,8 @@ export class Compiler {
       if (hostRules !== undefined) rules.set(toHost, hostRules);
       const resolved = cluster.judgesHost ? resolvedSets(subjects.egress, cluster.resolved) : undefined;
       if (resolved !== undefined) rules.set("resolved", resolved);
-      for (const direction of directions) this.#rulesOf(direction, subjects, cluster).compile(cluster, rules);
+      for (const direction of directions)
+        this.#createDirectionRules(direction, subjects, cluster).compile(cluster, rules);
     } else this.#directions.clear();
     return { rules, subjects, closed, restricted, cut };
   }
@@ -111,7 +112,7 @@ export class Compiler {
    * Returns the compiler state for one direction. The previous state is reused if the only changes concern pods of
    * other hosts, or policies that select no pod of this host.
    */
-  #rulesOf(direction: Direction, allSubjects: Subjects, { namespaces }: Cluster): DirectionRules {
+  #createDirectionRules(direction: Direction, allSubjects: Subjects, { namespaces }: Cluster): DirectionRules {
     const subjects = allSubjects[direction];
     const before = this.#directions.get(direction);
     if (before?.isFor(subjects, namespaces) === true) return before;
@@ -125,15 +126,15 @@ function isolatedOf(
   subjects: Subjects,
   { judgesHost, egressAddresses }: Pick<Cluster, "judgesHost" | "egressAddresses">,
 ): Isolated {
-  const denies = ({ rules }: Subject) => rules.some(({ action }) => action === "Deny");
-  const refuses = (subject: Subject) => denies(subject) || !subject.rules.includes(byDefault);
+  const denies = ({ rules }: PolicySubject) => rules.some(({ action }) => action === "Deny");
+  const refuses = (subject: PolicySubject) => denies(subject) || !subject.rules.includes(byDefault);
   const refusing = (direction: Direction) =>
     new Set(ipFamilies.flatMap((family) => addressesOf(subjects[direction].filter(refuses), family)));
   const senders = subjects.egress.filter(judgesHost ? refuses : denies);
   const sendersOf = (family: IpFamily) => setOf(addressType[family], addressesOf(senders, family));
   const cut = directions.flatMap((direction) => subjects[direction].filter(({ isCut }) => isCut));
   let hostRules: RuleGroup | undefined;
-  if (senders.length > 0) hostRules = judgesHost ? toHostRules : toNodeOf(sendersOf);
+  if (senders.length > 0) hostRules = judgesHost ? toHostRules : buildToNodeRules(sendersOf);
   return {
     subjects,
     ruleGroup: { tables: [...subjectTables(subjects), ...(judgesHost ? dockerTables(subjects, egressAddresses) : [])] },
@@ -144,7 +145,7 @@ function isolatedOf(
   };
 }
 
-function subjectTables(subjects: Subjects): readonly (readonly [string, Table])[] {
+function subjectTables(subjects: Subjects): readonly (readonly [string, PolicySet])[] {
   return ipFamilies.flatMap((family) => {
     const type = addressType[family];
     const textsOf = (direction: Direction) => addressesOf(subjects[direction], family);
@@ -153,14 +154,17 @@ function subjectTables(subjects: Subjects): readonly (readonly [string, Table])[
       .flatMap((ip) => (ip.family === family ? `${ip.text} ${ip.text}` : []));
     return [
       ...directions.map(
-        (direction) => [`${direction}_subjects${version[family]}`, setOf(type, textsOf(direction))] as const,
+        (direction) => [`${direction}_subjects${setSuffixes[family]}`, setOf(type, textsOf(direction))] as const,
       ),
-      [`selves${version[family]}`, setOf([type, type], selves)] as const,
+      [`selves${setSuffixes[family]}`, setOf([type, type], selves)] as const,
     ];
   });
 }
 
-function dockerTables({ egress }: Subjects, egressAddresses: readonly string[]): readonly (readonly [string, Table])[] {
+function dockerTables(
+  { egress }: Subjects,
+  egressAddresses: readonly string[],
+): readonly (readonly [string, PolicySet])[] {
   return ipFamilies.flatMap((family) => {
     const type = addressType[family];
     const ofFamily = (texts: readonly string[] = []) => texts.filter((text) => familyOf(text) === family);
@@ -170,16 +174,16 @@ function dockerTables({ egress }: Subjects, egressAddresses: readonly string[]):
       ),
     );
     return [
-      [`docker_egress${version[family]}`, setOf(type, ofFamily(egressAddresses))] as const,
-      [`resolvers${version[family]}`, setOf([type, type], queries)] as const,
+      [`docker_egress${setSuffixes[family]}`, setOf(type, ofFamily(egressAddresses))] as const,
+      [`resolvers${setSuffixes[family]}`, setOf([type, type], queries)] as const,
     ];
   });
 }
 
-function addressesOf(subjects: readonly Subject[], family: IpFamily): readonly string[] {
+function addressesOf(subjects: readonly PolicySubject[], family: IpFamily): readonly string[] {
   return subjects.flatMap(({ pod }) => pod.addresses.filter((ip) => ip.family === family)).map(({ text }) => text);
 }
 
-function setOf(key: Table["key"], keys: readonly string[]): Table {
+function setOf(key: PolicySet["key"], keys: readonly string[]): PolicySet {
   return { key, elements: [new Map(keys.map((text) => [text, ""]))] };
 }

@@ -4,9 +4,9 @@
  * the policies of another.
  */
 import type { Cluster } from "../objects/cluster.ts";
-import { directions, type Rule } from "../objects/policy.ts";
+import { directions, type PolicyRule } from "../objects/policy.ts";
 import { DirectionRules } from "./direction-rules.ts";
-import { areSame, type Subject, type Subjects } from "./subjects.ts";
+import { areSame, type PolicySubject, type Subjects } from "./subjects.ts";
 import { namespaceStepsMax, TooMuchWork, Work } from "./work.ts";
 
 export class CostlyNamespaces {
@@ -30,7 +30,7 @@ export class CostlyNamespaces {
       if (isCostly(own, cluster)) this.#costly.set(namespace, own);
       else this.#costly.delete(namespace);
     }
-    const cut = (subject: Subject): Subject =>
+    const cut = (subject: PolicySubject): PolicySubject =>
       this.#costly.has(subject.pod.namespace) && subject.rules.some(isOfNamespace)
         ? { ...subject, rules: subject.rules.filter((rule) => !isOfNamespace(rule)), isCut: true }
         : subject;
@@ -38,12 +38,12 @@ export class CostlyNamespaces {
   }
 }
 
-function isOfNamespace({ tier }: Rule): boolean {
+function isOfNamespace({ tier }: PolicyRule): boolean {
   return tier === "NetworkPolicy";
 }
 
 function subjectsIn(namespace: string, { egress, ingress }: Subjects): Subjects {
-  const isIn = ({ pod }: Subject) => pod.namespace === namespace;
+  const isIn = ({ pod }: PolicySubject) => pod.namespace === namespace;
   return { egress: egress.filter(isIn), ingress: ingress.filter(isIn) };
 }
 

@@ -7,26 +7,26 @@
 import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
 import { areSameItems } from "../../../base/lists.ts";
 import { getOrCreate } from "../../../base/maps.ts";
-import { decide, goto, set } from "../../../host/nftables/rules.ts";
+import { goto, set, verdictMap } from "../../../host/nftables/rules.ts";
 import { addressType } from "../../../host/nftables/types.ts";
 import type { Cluster } from "../objects/cluster.ts";
-import { addressOf, blockKey, version } from "../objects/ip.ts";
+import { addressOf, blockKey, setSuffixes } from "../objects/ip.ts";
 import type { Pod } from "../objects/pod.ts";
-import type { Part, PodGroup } from "../objects/pod-group.ts";
+import type { PodGroup, VerdictMapPart } from "../objects/pod-group.ts";
 import type { PodGroups } from "../objects/pod-groups.ts";
-import type { Direction, Rule } from "../objects/policy.ts";
-import { areTogether, type Interval, intervalAt, intervalsOf } from "./blocks.ts";
+import type { Direction, PolicyRule } from "../objects/policy.ts";
+import { areTogether, type BlockInterval, intervalAt, splitIntoIntervals } from "./blocks.ts";
 import { anyone, Classes, type PeerClass, type PeerIdentity, type PortVerdict, type RuleGroups } from "./classes.ts";
-import { nameOf } from "./names.ts";
+import { generatedName } from "./names.ts";
 import { PeerIdentities } from "./peer-identities.ts";
 import { type PeerIndex, representativesOf } from "./peers.ts";
-import type { Chain, RuleGroup, Table } from "./rule-set.ts";
+import type { Chain, PolicySet, RuleGroup } from "./rule-set.ts";
 import { type SubjectGroups, subjectGroupsOf } from "./subject-groups.ts";
-import { areSame, type Subject } from "./subjects.ts";
+import { areSame, type PolicySubject } from "./subjects.ts";
 import { stepsOf, type Work } from "./work.ts";
 
 /** The interval of IP blocks that contains an address, or undefined if no IP block contains the address. */
-type Place = Interval | undefined;
+type Place = BlockInterval | undefined;
 
 /** The result of classifying one group of pods as peers: the chains to which their addresses lead. */
 interface Judged {
@@ -49,24 +49,24 @@ interface JudgedAddresses {
    * The group's elements in the verdict map of pods. Undefined if none are needed, because the map of IP blocks or the
    * default leads these addresses to the right chain already.
    */
-  readonly part: Part | undefined;
+  readonly part: VerdictMapPart | undefined;
 }
 
 const unjudged: JudgedAddresses = { places: [], verdict: undefined, part: undefined };
 
 export class DirectionRules {
   readonly #direction: Direction;
-  readonly #subjects: readonly Subject[];
+  readonly #subjects: readonly PolicySubject[];
   readonly #namespaces: Cluster["namespaces"];
   readonly #subjectGroups: SubjectGroups;
   readonly #identities: PeerIdentities;
   readonly #classes: Classes;
-  readonly #intervals: Readonly<Record<IpFamily, readonly Interval[]>>;
+  readonly #intervals: Readonly<Record<IpFamily, readonly BlockInterval[]>>;
   readonly #areIntervalsAsBefore: boolean;
   readonly #anyone: PeerClass;
   /** For each interval of IP blocks, the identity and the class of its addresses that do not belong to a pod. */
   readonly #placed = new Map<Place, { readonly peer: PeerIdentity; readonly of: PeerClass }>();
-  readonly #blocks: readonly (readonly [string, Table])[];
+  readonly #blocks: readonly (readonly [string, PolicySet])[];
   /**
    * The chain that finds a peer's class. It looks up the address among the pods first, and then among the IP blocks.
    */
@@ -93,7 +93,7 @@ export class DirectionRules {
   /** @param before the object that this one replaces. Its state is taken over, so do not use it afterwards */
   constructor(
     direction: Direction,
-    subjects: readonly Subject[],
+    subjects: readonly PolicySubject[],
     namespaces: Cluster["namespaces"],
     work: Work,
     before?: DirectionRules,
@@ -115,13 +115,13 @@ export class DirectionRules {
     this.#intervals =
       before !== undefined && this.#areIntervalsAsBefore
         ? before.#intervals
-        : { IPv4: intervalsOf(blocks, "IPv4", work), IPv6: intervalsOf(blocks, "IPv6", work) };
+        : { IPv4: splitIntoIntervals(blocks, "IPv4", work), IPv6: splitIntoIntervals(blocks, "IPv6", work) };
     for (const family of ipFamilies)
       for (const [interval, { first }] of representativesOf(
         this.#intervals[family].map((span) => [span, span.rules]),
       )) {
         const those = new Set(interval.rules);
-        const isNamedBy = (rule: Rule) => those.has(rule);
+        const isNamedBy = (rule: PolicyRule) => those.has(rule);
         const peer = { key: `${family} ${first}`, isNamedBy, ports: [], families: [family] };
         if (this.#classes.isNew(peer)) work.spend(stepsOf.blockClass);
         this.#placed.set(interval, { peer, of: this.#classes.of(peer) });
@@ -130,15 +130,15 @@ export class DirectionRules {
     this.#blocks = [...tables.IPv4, ...tables.IPv6];
     this.#lookUps = [
       ...ipFamilies.flatMap((family) =>
-        [`${direction}_pods${version[family]}`, ...tables[family].map(([name]) => name)].map((name) => [
-          decide(addressOf(direction === "ingress" ? "client" : "server", family), set(name)),
+        [`${direction}_pods${setSuffixes[family]}`, ...tables[family].map(([name]) => name)].map((name) => [
+          verdictMap(addressOf(direction === "ingress" ? "client" : "server", family), set(name)),
         ]),
       ),
       [goto(this.#anyone.verdict)],
     ];
   }
 
-  isFor(subjects: readonly Subject[], namespaces: Cluster["namespaces"]): boolean {
+  isFor(subjects: readonly PolicySubject[], namespaces: Cluster["namespaces"]): boolean {
     return namespaces === this.#namespaces && areSame(subjects, this.#subjects);
   }
 
@@ -152,7 +152,7 @@ export class DirectionRules {
     };
     use(this.#anyone);
     for (const { of } of this.#placed.values()) use(of);
-    const parts: Record<IpFamily, Part[]> = { IPv4: [], IPv6: [] };
+    const parts: Record<IpFamily, VerdictMapPart[]> = { IPv4: [], IPv6: [] };
     this.#judgeAll(podGroups);
     for (const { peer, by } of this.#judged) {
       if (peer === undefined) continue;
@@ -172,15 +172,15 @@ export class DirectionRules {
     for (const [name, ruleGroup] of this.#used.ruleGroups) to.set(name, ruleGroup);
   }
 
-  #peers(parts: Readonly<Record<IpFamily, readonly Part[]>>): RuleGroup {
-    const pods = ipFamilies.map((family): readonly [string, Table] => [
-      `${this.#direction}_pods${version[family]}`,
+  #peers(parts: Readonly<Record<IpFamily, readonly VerdictMapPart[]>>): RuleGroup {
+    const pods = ipFamilies.map((family): readonly [string, PolicySet] => [
+      `${this.#direction}_pods${setSuffixes[family]}`,
       { key: addressType[family], data: "verdict", elements: parts[family] },
     ]);
     return { tables: [...pods, ...this.#blocks], chains: [[`${this.#direction}_peers`, this.#lookUps]] };
   }
 
-  #blocksOf(family: IpFamily): readonly (readonly [string, Table])[] {
+  #blocksOf(family: IpFamily): readonly (readonly [string, PolicySet])[] {
     const elements = new Map(
       this.#intervals[family]
         .map((interval): [string, string] => [blockKey(interval), this.#classAt(interval).verdict])
@@ -189,7 +189,7 @@ export class DirectionRules {
     if (elements.size === 0) return [];
     // The map gets a new name whenever its content changes, because nftables cannot replace single intervals where the
     // old and the new ones overlap.
-    const name = nameOf(`${this.#direction}_blocks${version[family]}`, JSON.stringify([...elements]));
+    const name = generatedName(`${this.#direction}_blocks${setSuffixes[family]}`, JSON.stringify([...elements]));
     return [[name, { key: addressType[family], data: "verdict", flags: ["interval"], elements: [elements] }]];
   }
 
@@ -268,7 +268,7 @@ export class DirectionRules {
     pods: Iterable<Pod>,
     shared: PodGroups["shared"],
     use: (peerClass: PeerClass) => void,
-  ): Readonly<Record<IpFamily, Part>> {
+  ): Readonly<Record<IpFamily, VerdictMapPart>> {
     const parts = { IPv4: new Map<string, string>(), IPv6: new Map<string, string>() };
     const { own = [], foreign = [] } = Object.groupBy(pods, ({ otherDomain }) => (otherDomain ? "foreign" : "own"));
     for (const pod of [...own, ...foreign])
@@ -305,7 +305,7 @@ export class DirectionRules {
   #peerAt(place: Place, peer: PeerIdentity): PeerIdentity {
     const there = this.#placed.get(place)?.peer;
     if (there === undefined) return peer;
-    const isNamedBy = (rule: Rule) => peer.isNamedBy(rule) || (!rule.isForStrangers && there.isNamedBy(rule));
+    const isNamedBy = (rule: PolicyRule) => peer.isNamedBy(rule) || (!rule.isForStrangers && there.isNamedBy(rule));
     return { ...there, key: `${peer.key} ${there.key}`, isNamedBy, broader: peer, ports: peer.ports };
   }
 }

@@ -9,18 +9,18 @@ import { getOrCreate } from "../../../base/maps.ts";
 import { goto, match, set } from "../../../host/nftables/rules.ts";
 import { addressType } from "../../../host/nftables/types.ts";
 import type { Cluster, NamedAddress } from "../objects/cluster.ts";
-import { addressOf, version } from "../objects/ip.ts";
-import { protocols, type Rule } from "../objects/policy.ts";
-import { nameOf } from "./names.ts";
+import { addressOf, setSuffixes } from "../objects/ip.ts";
+import { type PolicyRule, protocols } from "../objects/policy.ts";
+import { generatedName } from "./names.ts";
 import { decidedPorts } from "./ports.ts";
-import type { Chain, RuleGroup, Table } from "./rule-set.ts";
-import type { Subject } from "./subjects.ts";
+import type { Chain, PolicySet, RuleGroup } from "./rule-set.ts";
+import type { PolicySubject } from "./subjects.ts";
 import { decidingWithoutPort } from "./tiers.ts";
 
-const setOf = ({ id }: Rule, family: IpFamily) => nameOf(`resolved${version[family]}`, id);
+const setOf = ({ id }: PolicyRule, family: IpFamily) => generatedName(`resolved${setSuffixes[family]}`, id);
 
 /** Whether the rule permits the address. A wildcard permits no container, because any member can register names. */
-export function hasName({ domainNames = [] }: Rule, { name, isInMesh }: NamedAddress): boolean {
+export function permitsByName({ domainNames = [] }: PolicyRule, { name, isInMesh }: NamedAddress): boolean {
   return domainNames.some((pattern) => (isInMesh ? pattern === name : matchesDomain(pattern, name)));
 }
 
@@ -30,7 +30,7 @@ export function hasName({ domainNames = [] }: Rule, { name, isInMesh }: NamedAdd
  * can be ignored: they all accept, so their order does not change the verdict.
  * @param matching `rule` itself, and the rules that match the peer regardless of DNS
  */
-export function domainNameRules(rule: Rule, matching: readonly Rule[], accepted: string): Chain {
+export function domainNameRules(rule: PolicyRule, matching: readonly PolicyRule[], accepted: string): Chain {
   const withPorts = protocols.flatMap((protocol) => {
     const spans = decidedPorts(matching, protocol, []).filter((span) => span.rule === rule);
     const ports = spans.map(({ first, last }) => (first === last ? first : { from: first, to: last }));
@@ -54,16 +54,18 @@ export function domainNameRules(rule: Rule, matching: readonly Rule[], accepted:
  * Caches the sets' elements by a client's list of resolved addresses, then by rule and client. A list is replaced only
  * when its client receives a DNS response, so the elements of all other clients are reused.
  */
-const parts = new WeakMap<readonly NamedAddress[], WeakMap<Rule, Map<string, ReadonlyMap<string, string>>>>();
+const parts = new WeakMap<readonly NamedAddress[], WeakMap<PolicyRule, Map<string, ReadonlyMap<string, string>>>>();
 
-function pairsOf(rule: Rule, client: string, resolved: readonly NamedAddress[]): ReadonlyMap<string, string> {
+function pairsOf(rule: PolicyRule, client: string, resolved: readonly NamedAddress[]): ReadonlyMap<string, string> {
   const ofRule = getOrCreate(
     getOrCreate(parts, resolved, () => new WeakMap()),
     rule,
     () => new Map(),
   );
   return getOrCreate(ofRule, client, () => {
-    const servers = resolved.filter((named) => familyOf(named.address) === familyOf(client) && hasName(rule, named));
+    const servers = resolved.filter(
+      (named) => familyOf(named.address) === familyOf(client) && permitsByName(rule, named),
+    );
     return new Map(servers.map(({ address }) => [`${client} ${address}`, ""]));
   });
 }
@@ -72,13 +74,13 @@ function pairsOf(rule: Rule, client: string, resolved: readonly NamedAddress[]):
  * Builds the sets of (client, server) pairs for all rules with `domainNames`. Returns undefined if there is no such
  * rule.
  */
-export function resolvedSets(subjects: readonly Subject[], resolved: Cluster["resolved"]): RuleGroup | undefined {
-  const clients = new Map<Rule, Set<string>>();
+export function resolvedSets(subjects: readonly PolicySubject[], resolved: Cluster["resolved"]): RuleGroup | undefined {
+  const clients = new Map<PolicyRule, Set<string>>();
   for (const { pod, rules } of subjects)
     for (const rule of rules.filter(({ domainNames }) => domainNames !== undefined))
       for (const { text } of pod.addresses) getOrCreate(clients, rule, () => new Set()).add(text);
   const tables = [...clients].flatMap(([rule, addresses]) =>
-    ipFamilies.map((family): readonly [string, Table] => {
+    ipFamilies.map((family): readonly [string, PolicySet] => {
       const elements = [...addresses].flatMap((client) => {
         const got = familyOf(client) === family ? resolved?.get(client) : undefined;
         return got === undefined ? [] : pairsOf(rule, client, got);

@@ -23,9 +23,9 @@ import {
   type Rule,
   set,
 } from "../../../host/nftables/rules.ts";
-import { addressOf, version } from "../objects/ip.ts";
+import { addressOf, setSuffixes } from "../objects/ip.ts";
 import type { Direction } from "../objects/policy.ts";
-import type { Chain, RuleGroup, Table } from "./rule-set.ts";
+import type { Chain, PolicySet, RuleGroup } from "./rule-set.ts";
 
 /**
  * The base chain at which packets enter the policy rules, after destination NAT and before other programs' filters. The
@@ -104,7 +104,7 @@ const reversed: Chain = [
 
 /** A pod may always reach itself, also by a Service. */
 const toItself: Chain = ipFamilies.map((family) => [
-  match([addressOf("client", family), addressOf("server", family)], "==", set(`selves${version[family]}`)),
+  match([addressOf("client", family), addressOf("server", family)], "==", set(`selves${setSuffixes[family]}`)),
   accept,
 ]);
 
@@ -167,7 +167,7 @@ const resolverQueries: Chain = ipFamilies.map((family) => [
   match(
     [addressOf("client", family), family === "IPv4" ? "ct original ip daddr" : "ct original ip6 daddr"],
     "==",
-    set(`resolvers${version[family]}`),
+    set(`resolvers${setSuffixes[family]}`),
   ),
   { verdict: "return" },
 ]);
@@ -177,13 +177,13 @@ const resolverQueries: Chain = ipFamilies.map((family) => [
  * connections of selected pods (`direction-rules.ts`).
  * @param judgesHost whether policies also apply to traffic with the host itself, as they do outside Kubernetes
  */
-export function frameOf(judgesHost: boolean): RuleGroup {
+export function buildFrame(judgesHost: boolean): RuleGroup {
   const subjects = (direction: Direction, subject: "client" | "server"): readonly [string, Chain] => [
     direction,
     [
       ...(judgesHost && direction === "egress" ? resolverQueries : []),
       ...ipFamilies.map((family) => [
-        match(addressOf(subject, family), "==", set(`${direction}_subjects${version[family]}`)),
+        match(addressOf(subject, family), "==", set(`${direction}_subjects${setSuffixes[family]}`)),
         goto(`${direction}_peers`),
       ]),
     ],
@@ -256,13 +256,13 @@ export function frameOf(judgesHost: boolean): RuleGroup {
  * Builds the rules for connections from pods to their own Kubernetes node.
  * @param senders returns the set of the addresses of pods that have a Deny rule for egress
  */
-export function toNodeOf(senders: (family: IpFamily) => Table): RuleGroup {
+export function buildToNodeRules(senders: (family: IpFamily) => PolicySet): RuleGroup {
   const judged = ipFamilies.map((family) => [
-    match(addressOf("client", family), "==", set(`${toHost}${version[family]}`)),
+    match(addressOf("client", family), "==", set(`${toHost}${setSuffixes[family]}`)),
     goto("egress_peers"),
   ]);
   return {
-    tables: ipFamilies.map((family) => [`${toHost}${version[family]}`, senders(family)] as const),
+    tables: ipFamilies.map((family) => [`${toHost}${setSuffixes[family]}`, senders(family)] as const),
     chains: [[toHost, [...alwaysAccepted, ...judged]]],
   };
 }

@@ -5,6 +5,6 @@
  */
 import { createHash } from "node:crypto";
 
-export function nameOf(kind: string, content: string): string {
+export function generatedName(kind: string, content: string): string {
   return `${kind}_${createHash("sha256").update(content).digest("hex").slice(0, 24)}`;
 }

@@ -8,7 +8,7 @@ import { areSameItems } from "../../../base/lists.ts";
 import { getOrCreate } from "../../../base/maps.ts";
 import type { Cluster } from "../objects/cluster.ts";
 import type { Pod } from "../objects/pod.ts";
-import type { Direction, Rule } from "../objects/policy.ts";
+import type { Direction, PolicyRule } from "../objects/policy.ts";
 import type { PeerIdentity } from "./classes.ts";
 import { PeerIndex, type PodPeers } from "./peers.ts";
 import { stepsOf, type Work } from "./work.ts";
@@ -32,7 +32,7 @@ export class PeerIdentities {
 
   constructor(
     direction: Direction,
-    rules: readonly Rule[],
+    rules: readonly PolicyRule[],
     namespaces: Cluster["namespaces"],
     work: Work,
     before: PeerIdentities | undefined,

@@ -7,21 +7,21 @@ import type { Labels } from "../../../api/policy-types.ts";
 import { areSameItems } from "../../../base/lists.ts";
 import { getOrCreate } from "../../../base/maps.ts";
 import type { Pod } from "../objects/pod.ts";
-import { type BlockPeer, type PodPeer, type Rule, selectsPod } from "../objects/policy.ts";
+import { type BlockPeer, type PodPeer, type PolicyRule, selectsPod } from "../objects/policy.ts";
 import { selects } from "../objects/selector.ts";
-import { nameOf } from "./names.ts";
+import { generatedName } from "./names.ts";
 import { stepsOf, type Work } from "./work.ts";
 
 type Namespaces = ReadonlyMap<string, Labels>;
 
 export class PeerIndex {
   /** The `ipBlock` peers, each with the rules that contain it. */
-  readonly blocks: ReadonlyMap<BlockPeer, readonly Rule[]>;
+  readonly blocks: ReadonlyMap<BlockPeer, readonly PolicyRule[]>;
   /** The port names that rules use. */
   readonly portNames: ReadonlySet<string>;
   readonly #pods: PodPeers;
   /** The rules that contain each peer, keyed by the peer's canonical text. */
-  readonly #naming: ReadonlyMap<string, readonly Rule[]>;
+  readonly #naming: ReadonlyMap<string, readonly PolicyRule[]>;
   /** A unique number for each peer, keyed by the peer's canonical text. */
   readonly #numbers: ReadonlyMap<string, number>;
   /**
@@ -33,11 +33,11 @@ export class PeerIndex {
   readonly #names: ReadonlyMap<string, string>;
   readonly #work: Work;
 
-  constructor(allRules: readonly Rule[], work: Work) {
+  constructor(allRules: readonly PolicyRule[], work: Work) {
     this.#work = work;
     const rules = new Set(allRules);
     const peers = new Map<string, BlockPeer | PodPeer>();
-    const naming = new Map<string, Rule[]>();
+    const naming = new Map<string, PolicyRule[]>();
     for (const rule of rules)
       for (const peer of rule.peers ?? []) {
         peers.set(peer.text, peer);
@@ -54,7 +54,9 @@ export class PeerIndex {
     this.portNames = new Set(ports.filter((port) => typeof port === "string"));
     this.#numbers = new Map([...naming.keys()].map((text, number) => [text, number]));
     this.#representatives = representativesOf([...naming].sort(([a], [b]) => (a < b ? -1 : 1)));
-    this.#names = new Map([...new Set(this.#representatives.values())].map((text) => [text, nameOf("peer", text)]));
+    this.#names = new Map(
+      [...new Set(this.#representatives.values())].map((text) => [text, generatedName("peer", text)]),
+    );
   }
 
   matching(pod: Pod, namespaces: Namespaces): readonly PodPeer[] {
@@ -73,7 +75,7 @@ export class PeerIndex {
     const found = new Set(peers.flatMap(({ text }) => this.#representatives.get(text) ?? []));
     const rulesOf = (text: string) => this.#naming.get(text) ?? [];
     const byRules = [...found].sort((a, b) => rulesOf(b).length - rulesOf(a).length || (a < b ? -1 : 1));
-    const named = new Set<Rule>();
+    const named = new Set<PolicyRule>();
     // Skip a representative whose rules are all covered by earlier ones. Otherwise pods with equal verdicts would get
     // different classes, only because of a label that changes nothing.
     return byRules.filter((text) => {
@@ -155,7 +157,7 @@ export class PodPeers {
 
 /** Maps each item to its representative, which is the first item in the list that has the same rules. */
 export function representativesOf<T>(
-  items: readonly (readonly [item: T, rules: readonly Rule[]])[],
+  items: readonly (readonly [item: T, rules: readonly PolicyRule[]])[],
 ): ReadonlyMap<T, T> {
   const firsts = new Map<string, T>();
   return new Map(

@@ -3,13 +3,13 @@
  * of the rule that decides on it, so tiers and priorities add no work per packet.
  */
 import type { NamedPort, Protocol } from "../../../api/policy-types.ts";
-import { decide, goto, match } from "../../../host/nftables/rules.ts";
-import { type Port, portMax, protocols, type Rule } from "../objects/policy.ts";
+import { goto, match, verdictMap } from "../../../host/nftables/rules.ts";
+import { type PolicyPort, type PolicyRule, portMax, protocols } from "../objects/policy.ts";
 import type { Chain } from "./rule-set.ts";
 import { byTier, decidingWithoutPort } from "./tiers.ts";
 import { stepsOf, type Work } from "./work.ts";
 
-interface Span<Of = Rule> {
+interface Span<Of = PolicyRule> {
   readonly first: number;
   readonly last: number;
   readonly rule: Of;
@@ -24,9 +24,9 @@ const everyPort = { first: 0, last: portMax };
  * @param chainOf returns the chain of a policy rule. Given undefined, it returns the chain for undecided connections
  */
 export function portRules(
-  matching: readonly Rule[],
+  matching: readonly PolicyRule[],
   named: readonly NamedPort[],
-  chainOf: (rule: Rule | undefined) => string,
+  chainOf: (rule: PolicyRule | undefined) => string,
   work: Work,
 ): Chain {
   for (const { ports = [] } of matching)
@@ -42,17 +42,17 @@ export function portRules(
       data: goto(chainOf(rule)),
     }));
     // Use the server's port from connection tracking, which is the port after NAT and is the same in both directions.
-    return [[match("meta l4proto", "==", protocol.toLowerCase()), decide("ct reply proto-src", elements)]];
+    return [[match("meta l4proto", "==", protocol.toLowerCase()), verdictMap("ct reply proto-src", elements)]];
   });
 }
 
 /** The ports of a protocol that these rules accept or deny, in order, each with the rule that decides. */
 export function decidedPorts(
-  matching: readonly Rule[],
+  matching: readonly PolicyRule[],
   protocol: Protocol,
   named: readonly NamedPort[],
 ): readonly Span[] {
-  const decidedIn = (tier: readonly Rule[]) =>
+  const decidedIn = (tier: readonly PolicyRule[]) =>
     withoutOverlaps(tier.flatMap((rule) => spansOf(rule, protocol, named))).filter(
       ({ rule }) => rule.action !== "Pass",
     );
@@ -62,7 +62,7 @@ export function decidedPorts(
 /**
  * Resolves a rule's port to port ranges. A port name is looked up in `named`, and gives no range if the pod lacks it.
  */
-function numbersOf({ protocol, port }: Port, named: readonly NamedPort[]): readonly Omit<Span, "rule">[] {
+function numbersOf({ protocol, port }: PolicyPort, named: readonly NamedPort[]): readonly Omit<Span, "rule">[] {
   if (typeof port !== "string") return [port];
   return named
     .filter((namedPort) => namedPort.name === port && namedPort.protocol === protocol)
@@ -70,7 +70,7 @@ function numbersOf({ protocol, port }: Port, named: readonly NamedPort[]): reado
 }
 
 /** The ports of a protocol that a rule matches. */
-export function spansOf(rule: Rule, protocol: Protocol, named: readonly NamedPort[]): readonly Span[] {
+export function spansOf(rule: PolicyRule, protocol: Protocol, named: readonly NamedPort[]): readonly Span[] {
   if (rule.ports === undefined) return [{ ...everyPort, rule }];
   const ports = rule.ports.filter((port) => port.protocol === protocol);
   return ports.flatMap((port) => numbersOf(port, named)).map((numbers) => ({ ...numbers, rule }));

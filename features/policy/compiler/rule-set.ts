@@ -19,12 +19,12 @@ export type RuleSet = ReadonlyMap<string, RuleGroup>;
 /** Rules that are added, changed and deleted together. */
 export interface RuleGroup {
   readonly counters?: Iterable<string>;
-  readonly tables?: Iterable<readonly [name: string, Table]>;
+  readonly tables?: Iterable<readonly [name: string, PolicySet]>;
   readonly chains?: Iterable<readonly [name: string, Chain]>;
 }
 
 /** An nftables set, or a verdict map if `data` is set. */
-export interface Table extends Pick<NamedSet, "key"> {
+export interface PolicySet extends Pick<NamedSet, "key"> {
   readonly data?: "verdict";
   readonly flags?: readonly ["interval"];
   readonly elements: Elements;
@@ -44,12 +44,12 @@ export type Copy = "a" | "b";
 /** The counters, sets and chains of several rule groups, merged and indexed by name. */
 export interface Whole extends RuleGroup {
   readonly counters: ReadonlySet<string>;
-  readonly tables: ReadonlyMap<string, Table>;
+  readonly tables: ReadonlyMap<string, PolicySet>;
   readonly chains: ReadonlyMap<string, Chain>;
 }
 
 export function wholeOf(ruleGroups: Iterable<RuleGroup>): Whole {
-  const whole = { counters: new Set<string>(), tables: new Map<string, Table>(), chains: new Map<string, Chain>() };
+  const whole = { counters: new Set<string>(), tables: new Map<string, PolicySet>(), chains: new Map<string, Chain>() };
   for (const { counters = [], tables = [], chains = [] } of ruleGroups) {
     for (const counter of counters) whole.counters.add(counter);
     for (const [name, table] of tables) whole.tables.set(name, table);
@@ -66,7 +66,7 @@ export function addChanges(to: Transaction, copy: Copy, from: RuleSet, next: Rul
   const before = wholeOf(othersThan(next, from));
   const after = wholeOf(othersThan(from, next));
   const prefix = `${copy}_`;
-  const setOf = (name: string, { key, data, flags }: Table): NamedSet => ({
+  const setOf = (name: string, { key, data, flags }: PolicySet): NamedSet => ({
     name: prefix + name,
     key,
     ...(data && { data }),
@@ -104,7 +104,7 @@ function areSame(before: Chain | undefined, after: Chain): boolean {
 
 type Entry = readonly [key: string, chain: string];
 
-export function elementOf({ key, flags }: Table): (entry: Entry) => Element {
+export function elementOf({ key, flags }: PolicySet): (entry: Entry) => Element {
   return ([text, chain]) => {
     const data = chain === "" ? {} : { data: goto(chain) };
     if (typeof key === "string" && flags === undefined) return { key: text, ...data };

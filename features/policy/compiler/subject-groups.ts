@@ -7,12 +7,12 @@ import type { NamedPort } from "../../../api/policy-types.ts";
 import { areSameItems } from "../../../base/lists.ts";
 import { getOrCreate } from "../../../base/maps.ts";
 import type { NumberedIp } from "../objects/ip.ts";
-import type { Direction, Rule } from "../objects/policy.ts";
-import type { Subject } from "./subjects.ts";
+import type { Direction, PolicyRule } from "../objects/policy.ts";
+import type { PolicySubject } from "./subjects.ts";
 import { stepsOf, type Work } from "./work.ts";
 
 export interface SubjectGroup {
-  readonly rules: readonly Rule[];
+  readonly rules: readonly PolicyRule[];
   /** The pods' named ports that the rules refer to. The list is empty for egress, where the peer's ports count. */
   readonly named: readonly NamedPort[];
   readonly addresses: readonly NumberedIp[];
@@ -23,7 +23,7 @@ export type SubjectGroups = ReadonlyMap<string, SubjectGroup>;
 
 export function subjectGroupsOf(
   direction: Direction,
-  subjects: readonly Subject[],
+  subjects: readonly PolicySubject[],
   work: Work,
   before: SubjectGroups | undefined,
 ): SubjectGroups {

@@ -8,12 +8,12 @@ import { getOrCreate } from "../../../base/maps.ts";
 import type { Cluster } from "../objects/cluster.ts";
 import { type NumberedIp, readIp } from "../objects/ip.ts";
 import { noNamespace, type Pod } from "../objects/pod.ts";
-import { type Direction, type Policy, type Rule, selectsPod, tiers } from "../objects/policy.ts";
+import { type Direction, type Policy, type PolicyRule, selectsPod, tiers } from "../objects/policy.ts";
 import { byDefault } from "./tiers.ts";
 
-export interface Subject {
+export interface PolicySubject {
   readonly pod: Pod;
-  readonly rules: readonly Rule[];
+  readonly rules: readonly PolicyRule[];
   /** Whether the pod has more rules than the limit. The rules beyond the limit are dropped, and so allow nothing. */
   readonly isCut: boolean;
 }
@@ -26,7 +26,7 @@ const rulesCostMax = 2_000;
 const ruleCost = 4;
 
 /** For each direction, the pods of this host that policies select, sorted by the pods' ids. */
-export type Subjects = Readonly<Record<Direction, readonly Subject[]>>;
+export type Subjects = Readonly<Record<Direction, readonly PolicySubject[]>>;
 
 /**
  * Finds the pods of this host that policies select, with their rules.
@@ -36,7 +36,7 @@ export function subjectsOf(
   { here, policies, namespaces }: Pick<Cluster, "here" | "policies" | "namespaces">,
   known = new WeakMap<Pod, Subjects>(),
 ): Subjects {
-  const inNamespace = Map.groupBy(policies.values(), namespaceOf);
+  const inNamespace = Map.groupBy(policies.values(), policyNamespace);
   const on = (direction: Direction, pod: Pod) => {
     const candidates = [pod.namespace, undefined].flatMap((namespace) => inNamespace.get(namespace) ?? []);
     const selecting = selectingOn(direction, pod, candidates, namespaces);
@@ -54,7 +54,7 @@ export function subjectsOf(
  * is therefore put first and takes these addresses, which then allow nothing.
  */
 export function withContested({ egress, ingress }: Subjects): Subjects {
-  const guarded = (subjects: readonly Subject[]): readonly Subject[] => {
+  const guarded = (subjects: readonly PolicySubject[]): readonly PolicySubject[] => {
     const addresses = contestedBy(subjects);
     const pod = { id: "", namespace: noNamespace, labels: {}, ports: [], addresses, peerAddresses: [], isHere: true };
     return addresses.length === 0 ? subjects : [{ pod, rules: [], isCut: false }, ...subjects];
@@ -69,15 +69,15 @@ export function withUnidentified(subjects: Subjects, { unidentified = [], polici
   if (unidentified.length === 0 || policies.size === 0) return subjects;
   const addresses = unidentified.flatMap((text) => readIp(text) ?? []);
   const pod = { id: "", namespace: noNamespace, labels: {}, ports: [], addresses, peerAddresses: [], isHere: true };
-  const closed: Subject = { pod, rules: [withoutObject], isCut: false };
+  const closed: PolicySubject = { pod, rules: [withoutObject], isCut: false };
   return { egress: [closed, ...subjects.egress], ingress: [closed, ...subjects.ingress] };
 }
 
-const withoutObject: Rule = { ...byDefault, id: "pod without an object", tier: "Admin", action: "Deny" };
+const withoutObject: PolicyRule = { ...byDefault, id: "pod without an object", tier: "Admin", action: "Deny" };
 
 /** The addresses that subjects with different rules share. */
-export function contestedBy(subjects: readonly Subject[]): readonly NumberedIp[] {
-  const firsts = new Map<string, Subject["rules"]>();
+export function contestedBy(subjects: readonly PolicySubject[]): readonly NumberedIp[] {
+  const firsts = new Map<string, PolicySubject["rules"]>();
   return subjects.flatMap(({ pod, rules }) =>
     pod.addresses.filter(({ text }) => {
       const first = getOrCreate(firsts, text, () => rules);
@@ -87,7 +87,7 @@ export function contestedBy(subjects: readonly Subject[]): readonly NumberedIp[]
 }
 
 /** Returns a NetworkPolicy's namespace, or undefined for a ClusterNetworkPolicy. */
-export function namespaceOf({ subjects: { namespaces } }: Policy): string | undefined {
+export function policyNamespace({ subjects: { namespaces } }: Policy): string | undefined {
   return typeof namespaces === "string" ? namespaces : undefined;
 }
 
@@ -95,7 +95,7 @@ export function namespaceOf({ subjects: { namespaces } }: Policy): string | unde
  * Returns a pod's rules for one direction in order of precedence, cut to the limit for each tier.
  * @param selecting the policies that select the pod, in order of precedence (see `policiesOn`)
  */
-export function rulesOf(direction: Direction, selecting: readonly Policy[]): Pick<Subject, "rules" | "isCut"> {
+export function rulesOf(direction: Direction, selecting: readonly Policy[]): Pick<PolicySubject, "rules" | "isCut"> {
   const perTier = [...Map.groupBy(selecting, ({ tier }) => tier)].map(([tier, policies]) => {
     const all = policies.flatMap((policy) => policy[direction] ?? []);
     let left = rulesCostMax;
@@ -105,7 +105,7 @@ export function rulesOf(direction: Direction, selecting: readonly Policy[]): Pic
     });
     if (end === -1) return { rules: all, isCut: false };
     // A Deny rule may be among the dropped rules, so fail closed with a final rule that denies everything.
-    const rest: Rule = { ...byDefault, id: `too many ${tier} rules for ${direction}`, tier, action: "Deny" };
+    const rest: PolicyRule = { ...byDefault, id: `too many ${tier} rules for ${direction}`, tier, action: "Deny" };
     return { rules: [...all.slice(0, end), ...(tier === "NetworkPolicy" ? [] : [rest])], isCut: true };
   });
   return {
@@ -120,7 +120,7 @@ export function isolates({ tier }: Policy): boolean {
 }
 
 /** Whether two lists of subjects have the identical pod and rule objects, and the same values of `isCut`. */
-export function areSame(a: readonly Subject[], b: readonly Subject[]): boolean {
+export function areSame(a: readonly PolicySubject[], b: readonly PolicySubject[]): boolean {
   return areSameItems(a, b, (x, y) => x.pod === y.pod && x.isCut === y.isCut && areSameItems(x.rules, y.rules));
 }
 

@@ -4,8 +4,8 @@
  * ordinary policy, the kernel's rules and all verdicts follow it.
  */
 import type { Closure } from "../../requirement.ts";
-import { hostLabel } from "./owner-labels.ts";
-import { type Direction, type Policy, podPeerOf, type Rule } from "./policy.ts";
+import { hostLabelKey } from "./owner-labels.ts";
+import { type Direction, type Policy, type PolicyRule, podPeerOf } from "./policy.ts";
 import { selectorOf } from "./selector.ts";
 
 /**
@@ -21,9 +21,9 @@ export function closureId({ name, namespace, isClosedHere }: Closure): string {
 export function closurePolicy(closure: Closure): Policy {
   const { namespace, isClosedHere, otherHosts } = closure;
   const id = closureId(closure);
-  const hosts = { key: hostLabel, operator: isClosedHere ? "NotIn" : "In", values: otherHosts } as const;
+  const hosts = { key: hostLabelKey, operator: isClosedHere ? "NotIn" : "In", values: otherHosts } as const;
   const name = `its host cannot read ${closure.name}; upgrade weave there`;
-  const denyAll = (direction: Direction): readonly Rule[] => [
+  const denyAll = (direction: Direction): readonly PolicyRule[] => [
     {
       id: `${id} ${direction} 1`,
       name,

@@ -19,7 +19,7 @@ const matchLabelsMax = 1_000;
 
 export const NamespaceName = textThat(isNamespace, "up to 63 lowercase letters, digits and hyphens, such as shop");
 export const ObjectName = textThat(isSubdomain, "up to 253 lowercase letters, digits, hyphens and dots, such as db.v1");
-export const Block = parsed(parseBlock, "a block of addresses, such as 10.0.0.0/8");
+export const IpBlockSchema = parsed(parseBlock, "a block of addresses, such as 10.0.0.0/8");
 export const PortNumber = wholeNumber(1, portMax);
 /** A port name is an IANA service name (RFC 6335). It must contain a letter, so "80" is not a valid name. */
 export const PortName = textThat(
@@ -48,7 +48,7 @@ const Expression = v.pipe(
   ),
 );
 
-export const LabelSelector = v.pipe(
+export const LabelSelectorSchema = v.pipe(
   onlyFieldsOf({
     matchLabels: v.optional(LabelMap, {}),
     matchExpressions: optionalListOf<LabelExpression>(Expression),

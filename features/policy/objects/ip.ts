@@ -23,7 +23,7 @@ export interface NumberedIp {
 
 export const linkLocalBlock = rangeOf(linkLocalIpv6);
 /** The suffix that the names of nftables sets have for each IP family. */
-export const version = { IPv4: 4, IPv6: 6 } as const;
+export const setSuffixes = { IPv4: 4, IPv6: 6 } as const;
 const headerName = { IPv4: "ip", IPv6: "ip6" } as const;
 
 /**
@@ -53,6 +53,6 @@ export function blockKey({ family, first, last }: IpRange): string {
   return `${ipFromValue(family, first)} ${ipFromValue(family, last)}`;
 }
 
-export function contains(block: IpRange, { family, value }: NumberedIp): boolean {
+export function blockContains(block: IpRange, { family, value }: NumberedIp): boolean {
   return block.family === family && block.first <= value && value <= block.last;
 }

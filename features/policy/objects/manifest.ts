@@ -12,7 +12,7 @@ import { refuseIneffectiveParts, refuseMissingValues } from "./mistakes.ts";
 import type { Policy } from "./policy.ts";
 import { readPolicy } from "./read.ts";
 import { readClusterPolicy } from "./read-cluster-policy.ts";
-import { namespaceOf } from "./read-objects.ts";
+import { buildNamespaceObject } from "./read-objects.ts";
 
 export type Manifest =
   | { readonly kind: "Namespace"; readonly namespace: NamespaceObject }
@@ -69,7 +69,7 @@ export function readManifest(value: unknown): Manifest {
   if (kind === "Namespace") {
     const given = read(LabelMap, labels, "metadata.labels");
     refuseMissingValues(writtenMetadata["labels"], "metadata.labels");
-    return { kind, namespace: namespaceOf(read(NamespaceName, name, "metadata.name"), given) };
+    return { kind, namespace: buildNamespaceObject(read(NamespaceName, name, "metadata.name"), given) };
   }
   if (kind === "ClusterNetworkPolicy") {
     const policy = { metadata: { name }, spec };

@@ -9,9 +9,9 @@ import { IpSet } from "../../../base/ip-set.ts";
 import { fieldError } from "../../../base/json/read.ts";
 import { type Fields, isFields, shown } from "../../../base/json/values.ts";
 import { isWeaveLabel } from "../../../host/runtimes/container-labels.ts";
-import { clusterLabel, hostLabel, namesOnlyHosts } from "./owner-labels.ts";
-import { blockPeerOf, deniedPeerOf, directions, type Policy, type Port, type Rule } from "./policy.ts";
-import { type Selector, selectorOf } from "./selector.ts";
+import { clusterLabel, hostLabelKey, namesOnlyHosts } from "./owner-labels.ts";
+import { blockPeerOf, deniedPeerOf, directions, type Policy, type PolicyPort, type PolicyRule } from "./policy.ts";
+import { type PolicySelector, selectorOf } from "./selector.ts";
 
 const everyAddress = (["0.0.0.0/0", "::/0"] as Prefix[]).map((prefix) => blockPeerOf(rangeOf(prefix)).text);
 
@@ -108,7 +108,7 @@ function refuseUnreachableRules(policy: Policy): void {
   }
 }
 
-function covers(earlier: Rule, later: Rule): boolean {
+function covers(earlier: PolicyRule, later: PolicyRule): boolean {
   const texts = earlier.peers?.map(({ text }) => text) ?? [];
   const hasAllAddresses = everyAddress.every((text) => texts.includes(text));
   if (!hasAllAddresses && later.domainNames?.some((pattern) => !earlier.domainNames?.includes(pattern))) return false;
@@ -122,7 +122,7 @@ function covers(earlier: Rule, later: Rule): boolean {
       return IpSet.of([earlierPeer.block]).covers(peer.block);
     }),
   );
-  const hasPort = ({ protocol, port }: Port) =>
+  const hasPort = ({ protocol, port }: PolicyPort) =>
     earlier.ports?.some(({ protocol: otherProtocol, port: otherPort }) => {
       if (otherProtocol !== protocol) return false;
       if (typeof port === "string" || typeof otherPort === "string") return port === otherPort;
@@ -141,7 +141,7 @@ function refuseEmptyBlocks(policy: Policy): void {
     }
 }
 
-function contradictionIn({ requirements }: Selector): string | undefined {
+function contradictionIn({ requirements }: PolicySelector): string | undefined {
   for (const [key, all] of Map.groupBy(requirements, (requirement) => requirement.key)) {
     const having = (wanted: string) => all.filter(({ operator }) => operator === wanted);
     const [first] = having("In");
@@ -154,7 +154,7 @@ function contradictionIn({ requirements }: Selector): string | undefined {
   return undefined;
 }
 
-function mistakeAboutPods({ requirements }: Selector, path: string): string | undefined {
+function mistakeAboutPods({ requirements }: PolicySelector, path: string): string | undefined {
   const isForPods = requirements.some(
     ({ key, operator }) => key === clusterLabel && ["In", "Exists"].includes(operator),
   );
@@ -171,7 +171,7 @@ function mistakeAboutPods({ requirements }: Selector, path: string): string | un
   return `policies do not see the label ${setting}, which is a setting of the container. ${remedy}`;
 }
 
-function mistakeAboutNamespaces(selector: Selector, path: string, spec: Fields): string | undefined {
+function mistakeAboutNamespaces(selector: PolicySelector, path: string, spec: Fields): string | undefined {
   const key = selector.requirements.find((requirement) => isOwnerLabel(requirement.key))?.key;
   if (key === undefined || deniesWholeHosts(selector, path, spec)) return undefined;
   return `no namespace has the label ${key}. Move it into a podSelector`;
@@ -182,7 +182,7 @@ function mistakeAboutNamespaces(selector: Selector, path: string, spec: Fields):
  * the hosts' addresses, whether the label is in its namespace selector or its pod selector
  * (features/policy/README.md#denying-a-host).
  */
-function deniesWholeHosts(namespaces: Selector, path: string, spec: Fields): boolean {
+function deniesWholeHosts(namespaces: PolicySelector, path: string, spec: Fields): boolean {
   const at = (wanted: string | undefined) => [...valuesIn(spec, "spec")].find((found) => found.path === wanted)?.value;
   const rule = /^spec\.(in|e)gress\[\d+\]/.exec(path)?.[0];
   const pods = at(path.replace(/\w+$/, "podSelector")) ?? {};
@@ -190,5 +190,5 @@ function deniesWholeHosts(namespaces: Selector, path: string, spec: Fields): boo
 }
 
 function isOwnerLabel(key: string): boolean {
-  return key === hostLabel || key === clusterLabel;
+  return key === hostLabelKey || key === clusterLabel;
 }

@@ -15,20 +15,20 @@ import type {
   PolicyObjects,
   RefusedObject,
 } from "../../../api/policy-types.ts";
-import type { Report } from "../../../base/json/read.ts";
+import type { ReportInvalid } from "../../../base/json/read.ts";
 import { isSameJson } from "../../../base/json/values.ts";
 import { areSameItems } from "../../../base/lists.ts";
 import { recordTag } from "../../../host/containers/attachment.ts";
 import type { Closure } from "../../requirement.ts";
 import { closurePolicy } from "./closure.ts";
 import type { Cluster } from "./cluster.ts";
-import { contains, linkLocalBlock, type NumberedIp, parseBlock, readIp } from "./ip.ts";
+import { blockContains, linkLocalBlock, type NumberedIp, parseBlock, readIp } from "./ip.ts";
 import { withOwner } from "./owner-labels.ts";
 import type { Pod } from "./pod.ts";
 import { PodGroups } from "./pod-groups.ts";
 import type { Policy } from "./policy.ts";
 import { readPolicy } from "./read.ts";
-import { type HostAddresses, readClusterPolicy } from "./read-cluster-policy.ts";
+import { type MemberWithAddresses, readClusterPolicy } from "./read-cluster-policy.ts";
 import { type ApprovedNames, trustedNamesOf, withApprovals } from "./trusted-names.ts";
 
 /**
@@ -65,9 +65,9 @@ export class Objects implements Cluster {
    * Returns the mesh's members with their addresses, and must return the same array until they change. Call
    * `followHosts` whenever they may have changed.
    */
-  readonly hosts: () => readonly HostAddresses[];
+  readonly hosts: () => readonly MemberWithAddresses[];
   /** The result of `hosts` at the last call of `followHosts`. */
-  #followedHosts: readonly HostAddresses[] | undefined;
+  #followedHosts: readonly MemberWithAddresses[] | undefined;
   #approved: ApprovedNames;
   readonly #source: PodSource;
   readonly #podObjects = new Map<string, PodObject>();
@@ -79,7 +79,7 @@ export class Objects implements Cluster {
   readonly #sharing = new Map<PodTag, readonly string[]>();
   #here: ReadonlyMap<PodTag, readonly string[]> = new Map();
 
-  constructor(source: PodSource, hosts: () => readonly HostAddresses[]) {
+  constructor(source: PodSource, hosts: () => readonly MemberWithAddresses[]) {
     this.hosts = hosts;
     this.#source = source;
   }
@@ -245,7 +245,7 @@ export class Objects implements Cluster {
     for (const id of removed.policies) if (this.#policyObjects.delete(id)) remove(id);
     for (const id of removed.clusterPolicies ?? []) if (this.#clusterPolicyObjects.delete(id)) remove(id);
     const refused: RefusedObject[] = [];
-    const isTaken = (kind: RefusedObject["kind"], name: string, read: (tolerate: Report) => Policy) => {
+    const isTaken = (kind: RefusedObject["kind"], name: string, read: (tolerate: ReportInvalid) => Policy) => {
       const reasons: string[] = [];
       const refuse = ({ message }: Error) => reasons.push(message);
       try {
@@ -397,7 +397,7 @@ export class Objects implements Cluster {
     // identify the pod as a peer.
     const owned = new Set(object.addresses);
     const isProven = (ip: NumberedIp) =>
-      !contains(linkLocalBlock, ip) && (this.#source !== "mesh" || owned.has(ip.text));
+      !blockContains(linkLocalBlock, ip) && (this.#source !== "mesh" || owned.has(ip.text));
     const peerAddresses = addresses.every(isProven) ? addresses : addresses.filter(isProven);
     const isHere = here !== undefined;
     return { id: idOf(object), namespace, labels, ports, addresses, peerAddresses, isHere, ownNetworks, resolvers };

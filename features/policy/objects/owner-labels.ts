@@ -4,9 +4,9 @@
  * has signed. A container has only `weave.host`, and a pod has only `weave.cluster`.
  */
 import type { Labels } from "../../../api/policy-types.ts";
-import { type Selector, selects } from "./selector.ts";
+import { type PolicySelector, selects } from "./selector.ts";
 
-export const hostLabel = "weave.host";
+export const hostLabelKey = "weave.host";
 export const clusterLabel = "weave.cluster";
 
 /**
@@ -17,18 +17,19 @@ export function withOwner(
   labels: Labels,
   { cluster, hostName }: { readonly cluster?: string | undefined; readonly hostName?: string } = {},
 ): Labels {
-  const { [hostLabel]: _host, [clusterLabel]: _cluster, ...own } = labels;
+  const { [hostLabelKey]: _host, [clusterLabel]: _cluster, ...own } = labels;
   if (cluster !== undefined) return { ...own, [clusterLabel]: cluster };
-  return hostName ? { ...own, [hostLabel]: hostName } : own;
+  return hostName ? { ...own, [hostLabelKey]: hostName } : own;
 }
 
 /**
  * Whether a selector requires `weave.host` or `weave.cluster`. `NotIn` and `DoesNotExist` do not count, because they
  * also match endpoints that the selector's author never thought of.
  */
-export function requiresOwner({ requirements }: Selector): boolean {
+export function requiresOwner({ requirements }: PolicySelector): boolean {
   return requirements.some(
-    ({ key, operator }) => (key === hostLabel || key === clusterLabel) && (operator === "In" || operator === "Exists"),
+    ({ key, operator }) =>
+      (key === hostLabelKey || key === clusterLabel) && (operator === "In" || operator === "Exists"),
   );
 }
 
@@ -42,15 +43,15 @@ export interface SignedHost {
  * Whether the selectors test only `weave.host`, and no label that a host can choose itself. The selectors then stand
  * for whole hosts (features/policy/README.md#denying-a-host).
  */
-export function namesOnlyHosts(selectors: readonly Selector[]): boolean {
+export function namesOnlyHosts(selectors: readonly PolicySelector[]): boolean {
   const requirements = selectors.flatMap((selector) => selector.requirements);
-  return requirements.length > 0 && requirements.every(({ key }) => key === hostLabel);
+  return requirements.length > 0 && requirements.every(({ key }) => key === hostLabelKey);
 }
 
 /** The names that the selector lists as the values of `weave.host` that it matches. */
-export function listedHosts({ requirements }: Selector): readonly string[] {
+export function listedHosts({ requirements }: PolicySelector): readonly string[] {
   return requirements.flatMap(({ key, operator, values }) =>
-    key === hostLabel && operator === "In" ? [...values] : [],
+    key === hostLabelKey && operator === "In" ? [...values] : [],
   );
 }
 
@@ -58,7 +59,7 @@ export function listedHosts({ requirements }: Selector): readonly string[] {
  * Whether selectors on `weave.host` match a whole host. A Kubernetes node matches only if its name is listed: pods lack
  * the label, so `Exists` means "all containers" and must not match nodes.
  */
-export function selectsHost(selectors: readonly Selector[], { name, isNode }: SignedHost): boolean {
+export function selectsHost(selectors: readonly PolicySelector[], { name, isNode }: SignedHost): boolean {
   const isListed = selectors.some(({ requirements }) => requirements.some(({ operator }) => operator === "In"));
-  return (isListed || !isNode) && selectors.every((selector) => selects(selector, { [hostLabel]: name }));
+  return (isListed || !isNode) && selectors.every((selector) => selects(selector, { [hostLabelKey]: name }));
 }

@@ -8,12 +8,12 @@ import type { Pod } from "./pod.ts";
 import type { Direction } from "./policy.ts";
 
 /** A part of an nftables verdict map: for each address, the name of the chain that decides on its connections. */
-export type Part = ReadonlyMap<string, string>;
+export type VerdictMapPart = ReadonlyMap<string, string>;
 
 interface Made {
   readonly verdict: string;
   readonly without: ReadonlySet<string>;
-  readonly part: Part;
+  readonly part: VerdictMapPart;
 }
 
 export class PodGroup {
@@ -53,7 +53,7 @@ export class PodGroup {
   /**
    * Maps the group's addresses of one family, except those in `without`, to the chain `verdict`. The result is cached.
    */
-  part(direction: Direction, family: IpFamily, verdict: string, without: ReadonlySet<string>): Part {
+  part(direction: Direction, family: IpFamily, verdict: string, without: ReadonlySet<string>): VerdictMapPart {
     const made = this.#made[direction][family];
     if (made?.verdict === verdict && made.without === without) return made.part;
     const part = new Map(this.addresses(family, without).map(({ text }) => [text, verdict]));

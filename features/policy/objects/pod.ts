@@ -4,7 +4,7 @@ import type { NumberedIp } from "./ip.ts";
 
 /**
  * The namespace of the pseudo-pods that stand for a host's address, or for a container whose labels are not known yet.
- * No selector matches it, but the rules for unknown addresses (`Rule.isForStrangers`) do not apply to it either.
+ * No selector matches it, but the rules for unknown addresses (`PolicyRule.isForStrangers`) do not apply to it either.
  */
 export const noNamespace = "";
 

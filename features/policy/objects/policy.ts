@@ -4,9 +4,9 @@ import type { Labels, Protocol } from "../../../api/policy-types.ts";
 import type { DomainPattern } from "../../../base/domain-pattern.ts";
 import type { IpRange } from "../../../base/ip.ts";
 import type { Closure } from "../../requirement.ts";
-import { clusterLabel, hostLabel, requiresOwner } from "./owner-labels.ts";
+import { clusterLabel, hostLabelKey, requiresOwner } from "./owner-labels.ts";
 import type { Pod } from "./pod.ts";
-import { type Selector, selects } from "./selector.ts";
+import { type PolicySelector, selects } from "./selector.ts";
 
 export type Direction = "ingress" | "egress";
 
@@ -29,15 +29,15 @@ export interface Policy {
   readonly priority: number;
   readonly subjects: PodPeer;
   /** The ingress rules. Undefined if the policy does not affect this direction. An empty list allows nothing. */
-  readonly ingress: readonly Rule[] | undefined;
-  readonly egress: readonly Rule[] | undefined;
+  readonly ingress: readonly PolicyRule[] | undefined;
+  readonly egress: readonly PolicyRule[] | undefined;
   /** Whether a rule denies whole hosts. Its IP blocks must then be updated whenever the address ring changes. */
   readonly deniesHosts?: boolean;
   /** Present if the policy stands in for a record that some hosts cannot read (`closure.ts`). */
   readonly closure?: Closure;
 }
 
-export interface Rule {
+export interface PolicyRule {
   /** The policy's id, the direction and the rule's position counted from 1, such as `shop/db ingress 1`. */
   readonly id: string;
   /** The optional name that the policy's author has given the rule. */
@@ -60,7 +60,7 @@ export interface Rule {
   /** In the rule of a closure, the name of the record that the subject's host cannot read. */
   readonly unreadable?: string;
   /** The ports that the rule matches. Undefined means all traffic, including protocols without ports. */
-  readonly ports: readonly Port[] | undefined;
+  readonly ports: readonly PolicyPort[] | undefined;
 }
 
 export type Peer = PodPeer | BlockPeer;
@@ -70,8 +70,8 @@ export interface PodPeer {
   /** A canonical text of the peer, for use as a key. Peers with the same meaning have the same text. */
   readonly text: string;
   /** Either the name of one namespace, or a selector of namespaces by their labels. */
-  readonly namespaces: string | Selector;
-  readonly pods: Selector;
+  readonly namespaces: string | PolicySelector;
+  readonly pods: PolicySelector;
   /** Which endpoints of other policy domains the peer matches: none, those that its selectors match, or all. */
   readonly otherDomains: "none" | "selected" | "all";
 }
@@ -83,7 +83,7 @@ export interface BlockPeer {
   readonly except: readonly IpRange[];
 }
 
-export interface Port {
+export interface PolicyPort {
   readonly protocol: Protocol;
   /** The name of a port of the receiver, or a range of numbers, both included. */
   readonly port: string | { readonly first: number; readonly last: number };
@@ -103,7 +103,7 @@ export function podPeersOf({ subjects, ingress = [], egress = [] }: Policy): rea
   return [subjects, ...peers.filter((peer) => peer.kind === "pods")];
 }
 
-export function podPeerOf(namespaces: PodPeer["namespaces"], pods: Selector): PodPeer {
+export function podPeerOf(namespaces: PodPeer["namespaces"], pods: PolicySelector): PodPeer {
   const of = typeof namespaces === "string" ? namespaces : `(${namespaces.text})`;
   return {
     kind: "pods",
@@ -127,7 +127,9 @@ export function deniedPeerOf(peer: Peer): Peer {
 
 /** The values of owner labels are never hidden. */
 function testsOnlySelectedOwners({ otherDomains, pods }: PodPeer): boolean {
-  return otherDomains === "selected" && pods.requirements.every(({ key }) => key === hostLabel || key === clusterLabel);
+  return (
+    otherDomains === "selected" && pods.requirements.every(({ key }) => key === hostLabelKey || key === clusterLabel)
+  );
 }
 
 export function blockPeerOf(block: IpRange, except: readonly IpRange[] = []): BlockPeer {

@@ -8,15 +8,15 @@ import type { ClusterPolicyObject, NodeObject, Protocol } from "../../../api/pol
 import { parseDomainPattern } from "../../../base/domain-pattern.ts";
 import type { IpRange } from "../../../base/ip.ts";
 import { IpSet } from "../../../base/ip-set.ts";
-import { fieldError, type Report, raise, read, readOr } from "../../../base/json/read.ts";
+import { fieldError, type ReportInvalid, raise, read, readOr } from "../../../base/json/read.ts";
 import { fieldsOf, oneOf, onlyFieldsOf, optionalListOf, textThat, wholeNumber } from "../../../base/json/schema.ts";
 import { isFields } from "../../../base/json/values.ts";
 import { printable } from "../../../base/printable.ts";
-import { Block, LabelSelector, ObjectName, PortName, PortNumber } from "./fields.ts";
-import { contains, linkLocalBlock, readIp } from "./ip.ts";
+import { IpBlockSchema, LabelSelectorSchema, ObjectName, PortName, PortNumber } from "./fields.ts";
+import { blockContains, linkLocalBlock, readIp } from "./ip.ts";
 import { namesOnlyHosts, type SignedHost, selectsHost } from "./owner-labels.ts";
-import { blockPeerOf, deniedPeerOf, type Peer, type Policy, podPeerOf, protocols, type Rule } from "./policy.ts";
-import { type Selector, selectorOf, selects } from "./selector.ts";
+import { blockPeerOf, deniedPeerOf, type Peer, type Policy, type PolicyRule, podPeerOf, protocols } from "./policy.ts";
+import { type PolicySelector, selectorOf, selects } from "./selector.ts";
 import { type ApprovedNames, restrictPeer } from "./trusted-names.ts";
 
 /** The limit for rules in a direction, and for a rule's peers, networks and protocols. */
@@ -45,9 +45,9 @@ const mapped = <From, To>(schema: Schema<From>, map: (value: From) => To): Schem
   v.pipe(schema, v.transform(map));
 
 const pods = {
-  namespaces: mapped(LabelSelector, (selector) => podPeerOf(selector, selectorOf({}))),
+  namespaces: mapped(LabelSelectorSchema, (selector) => podPeerOf(selector, selectorOf({}))),
   pods: mapped(
-    onlyFieldsOf({ namespaceSelector: v.optional(LabelSelector, {}), podSelector: LabelSelector }),
+    onlyFieldsOf({ namespaceSelector: v.optional(LabelSelectorSchema, {}), podSelector: LabelSelectorSchema }),
     ({ namespaceSelector, podSelector }) => podPeerOf(namespaceSelector, podSelector),
   ),
 };
@@ -58,8 +58,8 @@ const DomainName = mapped(
 );
 const Destination = oneFieldOf({
   ...pods,
-  nodes: mapped(LabelSelector, (selector) => ({ kind: "nodes" as const, selector })),
-  networks: mapped(someOf(Block), (blocks) => ({ kind: "networks" as const, blocks })),
+  nodes: mapped(LabelSelectorSchema, (selector) => ({ kind: "nodes" as const, selector })),
+  networks: mapped(someOf(IpBlockSchema), (blocks) => ({ kind: "networks" as const, blocks })),
   domainNames: mapped(someOf(DomainName), (patterns) => ({ kind: "names" as const, patterns })),
 });
 
@@ -73,7 +73,7 @@ const Numbers = oneFieldOf({
 });
 const portsOf = (protocol: Protocol) =>
   mapped(oneFieldOf({ destinationPort: Numbers }), (port) => [{ protocol, port }]);
-const Ports: Schema<NonNullable<Rule["ports"]>> = oneFieldOf({
+const Ports: Schema<NonNullable<PolicyRule["ports"]>> = oneFieldOf({
   tcp: portsOf("TCP"),
   udp: portsOf("UDP"),
   sctp: portsOf("SCTP"),
@@ -118,7 +118,7 @@ export const clusterPolicySchemas = {
 };
 
 /** A member with all addresses that the ring lets it use, in both families. */
-export interface HostAddresses extends SignedHost {
+export interface MemberWithAddresses extends SignedHost {
   readonly ranges: readonly IpRange[];
 }
 
@@ -133,7 +133,7 @@ interface PodNetwork {
    */
   readonly seesDns?: boolean;
   /** Returns the mesh's members with their addresses. It is called only for a rule that denies whole hosts. */
-  readonly hosts?: () => readonly HostAddresses[];
+  readonly hosts?: () => readonly MemberWithAddresses[];
   readonly approved?: ApprovedNames;
 }
 
@@ -151,7 +151,7 @@ const linkLocal = blockPeerOf(linkLocalBlock);
 export function readClusterPolicy(
   { metadata, spec: given }: ClusterPolicyObject,
   network: PodNetwork | undefined,
-  tolerate: Report = raise,
+  tolerate: ReportInvalid = raise,
 ): Policy {
   const id = read(ObjectName, metadata.name, "metadata.name");
   const { tier, priority, subject, ...spec } = read(fieldsOf(specFields), given, "spec");
@@ -164,7 +164,7 @@ export function readClusterPolicy(
   const rulesOf = (direction: keyof typeof Rules) => {
     const values = readOr(tolerate, optionalListOf(v.unknown(), itemsMax), spec[direction], `spec.${direction}`);
     // A list that cannot be read counts as one rule that denies everything.
-    const rules = (values ?? [undefined]).flatMap((value, at): Rule | Rule[] => {
+    const rules = (values ?? [undefined]).flatMap((value, at): PolicyRule | PolicyRule[] => {
       const place = { id: `${id} ${direction} ${at + 1}`, tier };
       const rule = isUnderstood && values && readOr(tolerate, Rules[direction], value, `spec.${direction}[${at}]`);
       if (rule && network === undefined && "to" in rule && rule.to.some(({ kind }) => kind === "nodes"))
@@ -198,7 +198,7 @@ export function readClusterPolicy(
 function ruleOf(
   rule: v.InferOutput<(typeof Rules)[keyof typeof Rules]>,
   nodes: PodNetwork["nodes"],
-  hosts: () => readonly HostAddresses[],
+  hosts: () => readonly MemberWithAddresses[],
   approved: ApprovedNames,
 ) {
   const { name, action, protocols: ports } = rule;
@@ -222,10 +222,10 @@ function ruleOf(
  * ring, and not from the host's own list of containers. A host writes that list itself, and could escape the rule by
  * listing an address as something other than a container.
  */
-function wholeHostsOf(peer: Peer, hosts: () => readonly HostAddresses[]): readonly Peer[] {
+function wholeHostsOf(peer: Peer, hosts: () => readonly MemberWithAddresses[]): readonly Peer[] {
   if (peer.kind !== "pods") return [];
   // The cast is safe, because only the peers of a NetworkPolicy, which has no Deny rules, refer to a namespace by name.
-  const selectors = [peer.namespaces as Selector, peer.pods];
+  const selectors = [peer.namespaces as PolicySelector, peer.pods];
   if (!namesOnlyHosts(selectors)) return [];
   const named = hosts().filter((host) => selectsHost(selectors, host));
   return IpSet.of(named.flatMap(({ ranges }) => ranges)).ranges.map((range) => blockPeerOf(range));
@@ -236,7 +236,7 @@ function wholeHostsOf(peer: Peer, hosts: () => readonly HostAddresses[]): readon
  * known pod or node. A pod can send and receive before this host learns of it. The pod's host may be cut off, and in
  * Kubernetes a `postStart` hook can delay the report of the pod's address without limit.
  */
-function withStrangers(rule: Rule, network: PodNetwork | undefined): Rule[] {
+function withStrangers(rule: PolicyRule, network: PodNetwork | undefined): PolicyRule[] {
   const deniesPods = rule.action === "Deny" && rule.peers?.some(({ kind }) => kind === "pods");
   if (!deniesPods || !network?.ranges.length) return [rule];
   const ofNodes = blocksAt(network.nodes.flatMap(({ meshAddresses }) => meshAddresses));
@@ -254,7 +254,7 @@ function peersOf(peer: v.InferOutput<typeof Destination>, nodes: PodNetwork["nod
   }
   const isInside = (text: string) => {
     const ip = readIp(text);
-    return ip !== undefined && peer.blocks.some((block) => contains(block, ip));
+    return ip !== undefined && peer.blocks.some((block) => blockContains(block, ip));
   };
   // If a network contains a node's address, it also matches that node's addresses in the mesh, as an `ipBlock` does.
   const onMesh = nodes.flatMap((node) => (node.addresses.some(isInside) ? node.meshAddresses : []));

@@ -45,7 +45,7 @@ const NamedPorts = v.pipe(
 
 const Namespace = v.pipe(
   onlyFieldsOf({ name: NamespaceName, labels: v.optional(LabelMap) }),
-  v.transform(({ name, labels }) => namespaceOf(name, labels)),
+  v.transform(({ name, labels }) => buildNamespaceObject(name, labels)),
 );
 const Pod = onlyFieldsOf({
   namespace: NamespaceName,
@@ -97,6 +97,6 @@ export function nameIn(object: unknown): string {
  * Builds a namespace object. As in Kubernetes, every namespace gets its name as the label
  * `kubernetes.io/metadata.name`.
  */
-export function namespaceOf(name: string, labels: Labels = {}): NamespaceObject {
+export function buildNamespaceObject(name: string, labels: Labels = {}): NamespaceObject {
   return { name, labels: { ...withOwner(labels), "kubernetes.io/metadata.name": name } };
 }

@@ -6,14 +6,14 @@
 import * as v from "valibot";
 import type { PolicyObject } from "../../../api/policy-types.ts";
 import type { IpRange } from "../../../base/ip.ts";
-import { type Report, raise, read, readOr } from "../../../base/json/read.ts";
+import { type ReportInvalid, raise, read, readOr } from "../../../base/json/read.ts";
 import { fieldsOf, oneOf, onlyFieldsOf, optionalListOf } from "../../../base/json/schema.ts";
-import { Block, LabelSelector, NamespaceName, ObjectName, PortName, PortNumber } from "./fields.ts";
-import { blockPeerOf, type Direction, type Policy, podPeerOf, portMax, protocols, type Rule } from "./policy.ts";
+import { IpBlockSchema, LabelSelectorSchema, NamespaceName, ObjectName, PortName, PortNumber } from "./fields.ts";
+import { blockPeerOf, type Direction, type Policy, type PolicyRule, podPeerOf, portMax, protocols } from "./policy.ts";
 import { selectorOf } from "./selector.ts";
 
 const IpBlock = v.pipe(
-  onlyFieldsOf({ cidr: Block, except: optionalListOf(Block) }),
+  onlyFieldsOf({ cidr: IpBlockSchema, except: optionalListOf(IpBlockSchema) }),
   v.check(
     ({ cidr, except }) => except.every((part) => isPart(part, cidr)),
     "except must have smaller blocks inside cidr",
@@ -21,7 +21,7 @@ const IpBlock = v.pipe(
   v.transform(({ cidr, except }) => blockPeerOf(cidr, except)),
 );
 
-const AnySelector = v.optional(LabelSelector);
+const AnySelector = v.optional(LabelSelectorSchema);
 const Peer = v.pipe(
   onlyFieldsOf({ podSelector: AnySelector, namespaceSelector: AnySelector, ipBlock: v.optional(IpBlock) }),
   v.check(
@@ -62,7 +62,7 @@ const Rules = {
   egress: onlyFieldsOf({ to: parts, ports: parts }),
 };
 const specFields = {
-  podSelector: v.optional(LabelSelector, {}),
+  podSelector: v.optional(LabelSelectorSchema, {}),
   policyTypes: optionalListOf(oneOf("Ingress", "Egress")),
   ingress: parts,
   egress: parts,
@@ -76,13 +76,13 @@ export const networkPolicySchemas = { spec: fieldsOf(specFields), ...Rules, peer
  * @param tolerate called for each invalid rule, peer or port, which then allows nothing. The default throws instead
  * @throws FIELD_INVALID
  */
-export function readPolicy({ metadata, spec: given }: PolicyObject, tolerate: Report = raise): Policy {
+export function readPolicy({ metadata, spec: given }: PolicyObject, tolerate: ReportInvalid = raise): Policy {
   const { namespace, name } = read(fieldsOf({ namespace: NamespaceName, name: ObjectName }), metadata, "metadata");
   const id = `${namespace}/${name}`;
   const { podSelector, policyTypes: types, ...spec } = read(fieldsOf(specFields), given, "spec");
   const isUnderstood = readOr(tolerate, onlyFieldsOf(specFields), given, "spec") !== undefined;
 
-  const ruleOf = (direction: Direction, value: unknown, at: number): Rule | [] => {
+  const ruleOf = (direction: Direction, value: unknown, at: number): PolicyRule | [] => {
     const where = `spec.${direction}[${at}]`;
     const rule = readOr(tolerate, Rules[direction], value, where);
     if (rule === undefined) return [];

@@ -5,7 +5,7 @@
 import type { LabelExpression, LabelSelector, Labels } from "../../../api/policy-types.ts";
 import { hiddenValue } from "../../../base/labels.ts";
 
-export interface Selector {
+export interface PolicySelector {
   readonly requirements: readonly Requirement[];
   /** A canonical text, which is equal for selectors that have the same requirements in any order. */
   readonly text: string;
@@ -21,7 +21,7 @@ interface Requirement {
   readonly values: ReadonlySet<string>;
 }
 
-export function selectorOf({ matchLabels = {}, matchExpressions = [] }: LabelSelector): Selector {
+export function selectorOf({ matchLabels = {}, matchExpressions = [] }: LabelSelector): PolicySelector {
   const requirements = [
     ...Object.entries(matchLabels).map(([key, value]) => ({ key, operator: "In" as const, values: new Set([value]) })),
     ...matchExpressions.map(({ key, operator, values = [] }) => ({ key, operator, values: new Set(values) })),
@@ -30,12 +30,12 @@ export function selectorOf({ matchLabels = {}, matchExpressions = [] }: LabelSel
   return { requirements, text: text.sort().join() };
 }
 
-export function selects({ requirements, matchesHidden, ignored }: Selector, labels: Labels): boolean {
+export function selects({ requirements, matchesHidden, ignored }: PolicySelector, labels: Labels): boolean {
   return requirements.every((requirement) => holds(requirement, labels, ignored) ?? matchesHidden === true);
 }
 
 /** Lists the labels that a selector requires, as `key=value`. The placeholder `VALUE` stands for any value. */
-export function requiredLabels({ requirements }: Selector): readonly string[] {
+export function requiredLabels({ requirements }: PolicySelector): readonly string[] {
   return requirements
     .filter(({ operator }) => operator === "In" || operator === "Exists")
     .map(({ key, values: [value = "VALUE"] }) => `${key}=${value}`);

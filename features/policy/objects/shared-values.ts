@@ -12,7 +12,7 @@ import { type ObjectsRead, readObjects } from "./read-objects.ts";
 
 const reasonBytesMax = 200;
 const schema = v.unknown();
-const check = faultOf;
+const check = firstErrorIn;
 const faults = new WeakMap<Uint8Array, { readonly name: string; readonly fault: Fault | undefined }>();
 
 /** The shared values that hold the spec of each NetworkPolicy. A value's id is `NAMESPACE/NAME`. */
@@ -35,7 +35,7 @@ export function scopeOf(name: string): Scope {
 }
 
 /** Returns the first error in an object, if any. Hosts enforce no part of an object that has one. */
-export function faultOf(name: string, value: Uint8Array): Fault | undefined {
+export function firstErrorIn(name: string, value: Uint8Array): Fault | undefined {
   const known = faults.get(value);
   if (known?.name === name) return known.fault;
   const { objects, refused } = objectsIn([[name, value]]);

@@ -7,13 +7,13 @@ const nothing = async () => {};
 
 export function memoryPolicyPlatform(enforce: (table: PolicyTable, rules: RuleSet) => Promise<void>): PolicyPlatform {
   return {
-    enforcementOf: (table) => ({
+    createEnforcement: (table) => ({
       enforce: (rules) => enforce(table, rules),
       align: nothing,
       doubt: nothing,
       counts: async () => new Map(),
     }),
-    establishedOf: () => ({ adopt: nothing, endForbidden: nothing, close() {} }),
+    trackEstablished: () => ({ adopt: nothing, endForbidden: nothing, close() {} }),
     filterBridgedFrames: nothing,
     forgetConnections: nothing,
     scanConnections: nothing,

@@ -8,7 +8,7 @@ import {
   type Trial,
   trials,
 } from "../../../host/testing/packet-bench.ts";
-import { type Clients, forwardingTable } from "../forwarding-rules.ts";
+import { forwardingTable, type PortClients } from "../forwarding-rules.ts";
 import { type Publication, parsePorts } from "../ports.ts";
 
 const v4 = {
@@ -263,7 +263,7 @@ const gatewayTrials = trials(
   [{ from: "eth1" }, "refused"],
 );
 
-type Variant = readonly [changes: Partial<Publication>, trials: readonly Trial[], ofGateway?: Clients["ofGateway"]];
+type Variant = readonly [changes: Partial<Publication>, trials: readonly Trial[], ofGateway?: PortClients["ofGateway"]];
 
 /** Packets that have a return route but come from the mesh, and packets from the uplink without one. Their refusal does not return to the sender. */
 const ofWrongInterface = both.flatMap((own) => [

@@ -1,7 +1,7 @@
 /** Trials for the rules that translate service addresses inside a client (translation-rules.ts). The bench's host is the client. */
 import { type Cidr, type Ipv4, parseCidr, parseIpv4 } from "../../../base/address.ts";
 import { type Layout, type Packet, type SetUp, setUpOf, trials } from "../../../host/testing/packet-bench.ts";
-import { translationTable } from "../translation-rules.ts";
+import { serviceNatTable } from "../translation-rules.ts";
 
 const [web, down, unassigned, inSecondSubnet] = ["247.67.0.1", "247.67.0.2", "247.67.0.3", "247.67.0.4"];
 const layout: Layout = {
@@ -55,5 +55,5 @@ const all = [
 ];
 
 export const translationSetUps: readonly SetUp[] = [
-  setUpOf("service addresses", layout, [translationTable(parseCidr("247.67.0.0/16") as Cidr, [network], 0)], all),
+  setUpOf("service addresses", layout, [serviceNatTable(parseCidr("247.67.0.0/16") as Cidr, [network], 0)], all),
 ];

@@ -9,7 +9,7 @@ import {
   trials,
 } from "../../../host/testing/packet-bench.ts";
 import { podMark, serviceMark } from "../pod-routes.ts";
-import { bridgedGuard, probePort, routedGuard } from "../route-guard.ts";
+import { bridgedGuard, probePort, routedSubnetGuard } from "../route-guard.ts";
 
 const [address, range] = ["10.32.255.1", "10.32.0.0/13"];
 /** Later rules masquerade the packets from this port, as they do all packets on an exposed host. */
@@ -235,5 +235,5 @@ const pods = [{ address: "10.32.0.3", networks: ["203.0.113.0/24"] }];
 export const routeSetUps: readonly SetUp[] = [
   setUp("a gateway", bridgedGuard(address, range, sets, undefined, ["lan"]), gatewayTrials()),
   setUp("a node", bridgedGuard(address, range, { ...sets, forwarded: [], twoWay: [] }, pods, []), podTrials()),
-  setUp("a gateway of a routed mesh", routedGuard(sets.forwarded, range, [6783]), routedTrials),
+  setUp("a gateway of a routed mesh", routedSubnetGuard(sets.forwarded, range, [6783]), routedTrials),
 ];

@@ -2,15 +2,15 @@
 import { expect } from "vitest";
 import type { PeerKey } from "../../../base/host-id.ts";
 import { never } from "../../../base/time.ts";
-import { identityOf } from "../../../crypto/identity.ts";
+import { deriveIdentity } from "../../../crypto/identity.ts";
 import { standInCrypto as crypto } from "../../../crypto/testing/stand-in.ts";
-import { formatToken, parseToken, type Token } from "../invitation.ts";
+import { formatToken, type InvitationToken, parseToken } from "../invitation.ts";
 import { Members } from "../members.ts";
 import type { MembersOptions, MembersOutput, MembersRequest } from "../members-types.ts";
 import { noTerms, type Terms } from "../terms.ts";
 
 export const unixMs = 1_800_000_000_000;
-export const recoveryKey = identityOf(crypto, new Uint8Array(32).fill(99));
+export const recoveryKey = deriveIdentity(crypto, new Uint8Array(32).fill(99));
 
 export class Host {
   /** The message of the last request that was refused. */
@@ -26,7 +26,7 @@ export class Host {
   readonly stale = new Set<PeerKey>();
 
   constructor(number: number, options: Partial<MembersOptions> = {}) {
-    this.identity = options.identity ?? identityOf(crypto, new Uint8Array(32).fill(number));
+    this.identity = options.identity ?? deriveIdentity(crypto, new Uint8Array(32).fill(number));
     this.name = options.name ?? `h${number}`;
     this.members = this.launch(options);
   }
@@ -151,7 +151,7 @@ export function inviteOn(admin: Host, uses: number, terms: Partial<Terms>, fill 
   return { recoveryKey: recoveryKey.key, secret, addresses: [] };
 }
 
-export function joined(number: number, join: Token | undefined, admin: Host): Host {
+export function joined(number: number, join: InvitationToken | undefined, admin: Host): Host {
   const host = new Host(number, { join });
   host.meet(admin);
   return host;

@@ -8,7 +8,7 @@ import { testVariants } from "../../../base/testing/variants.ts";
 import { ApiServer } from "../../../kube/api-server.ts";
 import { Admissions } from "../../../kube/controller/admissions.ts";
 import type { MeshConfig } from "../../../kube/controller/mesh-config.ts";
-import { factsOf } from "../../../kube/nodes.ts";
+import { nodeFacts } from "../../../kube/nodes.ts";
 import { startApiServer, type TestApiServer } from "./api-server.ts";
 
 let api: TestApiServer;
@@ -130,7 +130,7 @@ async function actions(facts: Facts, report = (_event: EventOutput) => {}): Prom
   for (const node of nodes) api.store.create("/api/v1/nodes", node);
   try {
     let awaited: string | undefined;
-    for (now of facts.roundsMs) awaited = await admissions.reconcile(secret, nodes.map(factsOf));
+    for (now of facts.roundsMs) awaited = await admissions.reconcile(secret, nodes.map(nodeFacts));
     return awaited === undefined ? done : [...done, waitsFor(/^(\S+ ?){1,4}(a remedy)?/.exec(awaited)?.[0].trim())];
   } catch (error) {
     if ((error as WeaveError).code !== "KUBE_CONFIG_INVALID") throw error;

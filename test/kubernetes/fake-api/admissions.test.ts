@@ -6,7 +6,7 @@ import type { PeerKey } from "../../../base/host-id.ts";
 import { ApiServer } from "../../../kube/api-server.ts";
 import { Admissions } from "../../../kube/controller/admissions.ts";
 import { MeshConfig } from "../../../kube/controller/mesh-config.ts";
-import { factsOf } from "../../../kube/nodes.ts";
+import { nodeFacts } from "../../../kube/nodes.ts";
 import { startApiServer, type TestApiServer } from "./api-server.ts";
 
 const secret = { text: "", recoveryKey: "r" as PeerKey, invitation: undefined, forRouters: "" };
@@ -40,9 +40,9 @@ beforeEach(async () => {
 afterEach(() => api.close());
 
 /** Whether a round on the node `a` makes this call, `seconds` after the last one. */
-async function makes(call: RouteName, seconds: number, ...others: Parameters<typeof factsOf>[0][]): Promise<boolean> {
+async function makes(call: RouteName, seconds: number, ...others: Parameters<typeof nodeFacts>[0][]): Promise<boolean> {
   [calls, now] = [[], now + 1_000 * seconds];
-  await admissions.reconcile(secret, [node("a"), ...others].map(factsOf));
+  await admissions.reconcile(secret, [node("a"), ...others].map(nodeFacts));
   return calls.includes(call);
 }
 

@@ -16,7 +16,7 @@ import type { WeaveClient } from "../../../api/client.ts";
 import { networkFile, placePlugins } from "../../../host/runtimes/cni-files.ts";
 import { type AgentOptions, startAgent } from "../../../kube/agent.ts";
 import { ApiServer } from "../../../kube/api-server.ts";
-import { HostNetwork } from "../../../kube/host-network.ts";
+import { NodeNetwork } from "../../../kube/host-network.ts";
 import { Nodes } from "../../../kube/nodes.ts";
 import { serviceRangesPath } from "../../../kube/service-ranges.ts";
 import { startApiServer, type TestApiServer } from "./api-server.ts";
@@ -102,7 +102,7 @@ test("an upgrade of kubelet makes the agent ask for ServiceCIDRs again", async (
 });
 
 test("without inotify the agent keeps checking", async () => {
-  const network = new HostNetwork({ ...options, nodes: new Nodes(), now: () => 0 }, options.folders);
+  const network = new NodeNetwork({ ...options, nodes: new Nodes(), now: () => 0 }, options.folders);
   writeFileSync(options.folders.confDir, "");
   network.watchFiles(() => {}, ending.signal);
   rmSync(options.folders.confDir);
@@ -115,7 +115,7 @@ test("the agent contradicts the controller only after it has worked for 10 secon
   const [nodes, clock] = [new Nodes(), { now: 0 }];
   const conditions = [{ type: "NetworkUnavailable", status: "True", reason: "WeaveRouterNotReady" }];
   nodes.replace([{ metadata: { name: "n1" }, status: { conditions } }]);
-  const network = new HostNetwork({ ...options, nodes, now: () => clock.now }, options.folders);
+  const network = new NodeNetwork({ ...options, nodes, now: () => clock.now }, options.folders);
   await network.reconcileServices();
   await network.reconcile();
   for (clock.now of [0, 9_999]) expect(await network.tell()).toBe("waiting");
@@ -134,7 +134,7 @@ test.each([
   const router = { call: async () => ({ ...status, checks }) } as unknown as WeaveClient;
   const [nodes, clock] = [new Nodes(), { now: 0 }];
   nodes.replace([{ metadata: { name: "n1" } }]);
-  const network = new HostNetwork({ ...options, router, nodes, now: () => clock.now }, options.folders);
+  const network = new NodeNetwork({ ...options, router, nodes, now: () => clock.now }, options.folders);
   await network.reconcileServices();
   for (clock.now of [0, 60_000]) await network.reconcile();
   await network.tell();

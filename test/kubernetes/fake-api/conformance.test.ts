@@ -8,7 +8,7 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { WeaveError } from "../../../base/error.ts";
 import { seededRandom } from "../../../base/random.ts";
 import { ApiServer } from "../../../kube/api-server.ts";
-import { follow, type Listener } from "../../../kube/collection.ts";
+import { type CollectionListener, follow } from "../../../kube/collection.ts";
 import type { ConfigMap } from "../../../kube/objects.ts";
 import { startApiServer, type TestApiServer } from "./api-server.ts";
 
@@ -54,7 +54,7 @@ async function create(data: Record<string, string> = {}): Promise<string> {
 }
 
 /** The listener's state: each ConfigMap's `value`, by name. */
-class View implements Listener<ConfigMap> {
+class View implements CollectionListener<ConfigMap> {
   readonly known = new Map<string, string | undefined>();
   lists = 0;
   failures: string[] = [];

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { WeaveClient } from "../../../api/client.ts";
 import type { PeerKey } from "../../../base/host-id.ts";
 import { ApiServer } from "../../../kube/api-server.ts";
-import { Controller } from "../../../kube/controller/controller.ts";
+import { ClusterController } from "../../../kube/controller/controller.ts";
 import { ControllerLease } from "../../../kube/controller/lease.ts";
 import { readSecret } from "../../../kube/controller/secret.ts";
 import { meshIdOf } from "../../../kube/enrolment.ts";
@@ -17,7 +17,7 @@ const configMap = "/api/v1/namespaces/weave/configmaps/weave-mesh";
 let api: TestApiServer;
 let server: ApiServer;
 let folder: string;
-let controller: Controller;
+let controller: ClusterController;
 let running: Promise<void> | undefined;
 /** As JSON. */
 let events: string[];
@@ -31,7 +31,7 @@ beforeEach(async () => {
   api.store.create("/apis/coordination.k8s.io/v1/namespaces/weave/leases", { metadata: { name: "weave-controller" } });
   events = [];
   now = 0;
-  controller = new Controller({
+  controller = new ClusterController({
     server,
     secret: () => readSecret(join(folder, "secret")),
     router: new WeaveClient({ socket: join(folder, "no-router") }),

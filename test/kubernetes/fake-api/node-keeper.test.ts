@@ -5,7 +5,7 @@ import type { ExplainView } from "../../../api/diagnosis.ts";
 import { seededRandom } from "../../../base/random.ts";
 import { ApiServer } from "../../../kube/api-server.ts";
 import { NodeKeeper, type NodeKeeperOptions } from "../../../kube/controller/node-keeper.ts";
-import { factsOf } from "../../../kube/nodes.ts";
+import { nodeFacts } from "../../../kube/nodes.ts";
 import type { Node } from "../../../kube/objects.ts";
 import { startApiServer, type TestApiServer } from "./api-server.ts";
 import { Refusal } from "./store.ts";
@@ -90,13 +90,13 @@ const sites = new Map([["server", "203.0.113.1"]]);
 test("a Node gets its public address at once, and loses its taint when it has its address on the mesh", async () => {
   register("server", { [provided]: "192.168.1.2,2001:db8::2" });
   await start({ sites });
-  expect(factsOf(node("server")).external).toEqual(["203.0.113.1"]);
+  expect(nodeFacts(node("server")).external).toEqual(["203.0.113.1"]);
   expect(node("server").spec?.taints).toContainEqual(uninitialized);
   await claim("server", "a", "fd00::a20:1,10.32.0.1");
   const onMesh = ["InternalIP 10.32.0.1", "InternalIP fd00::a20:1"];
   expect(addressesOf("server")).toEqual([...onMesh, "ExternalIP 203.0.113.1", "Hostname server"]);
   expect(node("server").spec?.taints).toEqual([{ key: "dedicated" }]);
-  const { internal, underlay } = factsOf(node("server"));
+  const { internal, underlay } = nodeFacts(node("server"));
   expect(internal).toEqual(["192.168.1.2", "2001:db8::2"]);
   expect(underlay).toEqual([...internal, "203.0.113.1"]);
   const { version } = api.store;
@@ -149,7 +149,7 @@ test("only a workload's pod with a former address of its node is deleted", async
 
 const routerPods = "/api/v1/namespaces/weave/pods";
 const readiness = (status: string) => ({ status: { conditions: [{ type: "Ready", status }] } });
-const reasons = () => api.store.list("/api/v1/nodes").map((one) => factsOf(one as Node).network?.reason);
+const reasons = () => api.store.list("/api/v1/nodes").map((one) => nodeFacts(one as Node).network?.reason);
 
 function createNode(name: string, reason: string, routerIsReady?: string, isReady = "True"): void {
   const network = { type: "NetworkUnavailable", status: reason === "WeaveDown" ? "True" : "False", reason };

@@ -8,7 +8,7 @@ import { defaultRange } from "../../../api/defaults.ts";
 import type { StatusView } from "../../../api/status.ts";
 import { ApiServer } from "../../../kube/api-server.ts";
 import { enrol } from "../../../kube/enrolment.ts";
-import { HostNetwork } from "../../../kube/host-network.ts";
+import { NodeNetwork } from "../../../kube/host-network.ts";
 import { Nodes } from "../../../kube/nodes.ts";
 import { offerServices } from "../../../kube/service-offer.ts";
 import { rangeRefusal } from "../../../kube/service-ranges.ts";
@@ -21,7 +21,7 @@ let folder: string;
 let parts: Parts;
 let ipam: { range: string | null; meshId: string | null };
 let now: number;
-let network: HostNetwork;
+let network: NodeNetwork;
 
 const file = () => join(folder, "10-weave.conflist");
 const plugin = () => JSON.parse(readFileSync(file(), "utf8")).plugins[0];
@@ -47,7 +47,7 @@ beforeEach(async () => {
     now: () => now,
     say: () => {},
   };
-  network = new HostNetwork(parts, { binDir: folder, confDir: folder });
+  network = new NodeNetwork(parts, { binDir: folder, confDir: folder });
 });
 
 afterEach(async () => {

@@ -10,7 +10,7 @@ import { linkLocalOfMac } from "../../../base/ipv6.ts";
 import { numberOf } from "../../../features/networks/network.ts";
 import { linkLocalAddress } from "../../../host/devices/bridge.ts";
 import { bridgeOf, tapOf, vxlanDevicesOf } from "../../../host/devices/network-devices.ts";
-import { alignedBlocks, rangeOf, without } from "../../../ipam-crdt/range.ts";
+import { alignedBlocks, rangeOfCidr, without } from "../../../ipam-crdt/range.ts";
 import { labKill, labStart } from "../../../weave-cli/lab/power.ts";
 import { blocksOf } from "../../markdown.ts";
 import { type Box, containerLab, type Member, networkPolicy, selecting, soon } from "../support/container-lab.ts";
@@ -302,7 +302,7 @@ test("a network's devices go with its last container on a host, and any host rem
 });
 
 test("networks that another member declared over the free addresses stop neither attach nor DNS on the default network", async () => {
-  const free = without(rangeOf(parseCidr("10.32.0.0/13")!), [rangeOf(parseCidr("10.33.7.0/24")!)]).flatMap(
+  const free = without(rangeOfCidr(parseCidr("10.32.0.0/13")!), [rangeOfCidr(parseCidr("10.33.7.0/24")!)]).flatMap(
     alignedBlocks,
   );
   // The router refuses those that are in use.

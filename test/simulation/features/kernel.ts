@@ -29,7 +29,7 @@ export function kernelPlatform(
   };
   return {
     clock,
-    tablesOf: () => ({
+    createTableWriter: () => ({
       async write(wanted, known) {
         if (wanted === known) return;
         const present = machine.tables.get(tableId(wanted));
@@ -37,7 +37,7 @@ export function kernelPlatform(
         if (!isDeepStrictEqual(table, present)) await write(() => machine.setTable(wanted, table));
       },
     }),
-    routingOf(owner) {
+    createRouting(owner) {
       /** As `Routing`, it leaves an earlier router's state alone until the owner declares something. */
       let wanted: RoutingState | undefined;
       return {
@@ -54,7 +54,7 @@ export function kernelPlatform(
         },
       };
     },
-    gateOf: () => ({ open: nothing, reconcile: nothing, update: nothing, problem: undefined }),
+    createGateKeeper: () => ({ open: nothing, reconcile: nothing, update: nothing, problem: undefined }),
     sysctlRestorer: () => async () => true,
     watchKernel(changed) {
       if (changed) watchers.push(changed);

@@ -5,7 +5,7 @@
 import { assert } from "../../../base/assert.ts";
 import type { FeatureContext } from "../../../features/feature.ts";
 import { helloEveryMs } from "../../../features/lan/election.ts";
-import { helloEtherType, lanSets, lanTableOf, leaseMs } from "../../../features/lan/lan-rules.ts";
+import { helloEtherType, lanPortLeaseMs, lanSets, lanTableOf } from "../../../features/lan/lan-rules.ts";
 import type { LanFrames } from "../../../features/lan/lan-socket.ts";
 import type { LanPlatform } from "../../../features/lan/platform.ts";
 import { lanPorts } from "../../../features/lan/settings.ts";
@@ -26,7 +26,7 @@ export interface Member {
 
 const inboxMax = 256;
 /** A port that lost the LAN while its router was paused forwards until its lease ends. */
-const overlapHellosMax = leaseMs / helloEveryMs + 3;
+const overlapHellosMax = lanPortLeaseMs / helloEveryMs + 3;
 
 export class Lan {
   readonly members: Member[] = [];

@@ -17,15 +17,15 @@ import {
   admissionOf,
   encodeStatement,
   invitationsMax,
+  type MemberStatement,
   membersKindName,
-  type Statement,
 } from "../../../mesh/members/statement.ts";
 import { noTerms } from "../../../mesh/members/terms.ts";
 import { recoveryKey, unixMs, withTwoAdmins } from "../../../mesh/members/testing/host.ts";
-import { signRecord as signPeerRecord } from "../../../mesh/peer-record.ts";
+import { signPeerRecord } from "../../../mesh/peer-record.ts";
 import { Topology } from "../../../mesh/topology.ts";
 import { linksPerRecordMax } from "../../../mesh/wire.ts";
-import { kindOf, kinds } from "../../../router/core/shared-values.ts";
+import { kindOf, sharedValueKinds } from "../../../router/core/shared-values.ts";
 import { alike, range, runningFor, worldOf } from "../by-hand.ts";
 import { inOwnTask, runPromises } from "../promises.ts";
 import { Lan } from "./lan.ts";
@@ -246,7 +246,9 @@ const largestOfAdmins: readonly Case[] = [
 const cases = [...largest.map(([kind, what, values]): Case => [`KEY/${kind}`, what, values]), ...largestOfAdmins];
 
 test("each kind of shared value has a case", () => {
-  expect(new Set(cases.map(([kind]) => kind))).toEqual(new Set(kinds.map(({ declaration }) => declaration.name)));
+  expect(new Set(cases.map(([kind]) => kind))).toEqual(
+    new Set(sharedValueKinds.map(({ declaration }) => declaration.name)),
+  );
 });
 
 test.for(cases)("%s with the most %s", ([kind, , values, id = ""]) =>
@@ -378,7 +380,7 @@ const invitations = times(invitationsMax, (at) => ({
   terms: noTerms,
 }));
 
-test.for<readonly [string, readonly Statement[]]>([
+test.for<readonly [string, readonly MemberStatement[]]>([
   ["a full payload of hosts with one name", admissions],
   ["a full payload of removals", admissions.map((admission) => ({ ...admission, ejected: true }))],
   ["the most invitations", [{ kind: "invitations", open: invitations, cancelled: invitations }]],

@@ -7,7 +7,7 @@ import type { GatewayRoutes } from "../../../features/subnet-routes/gateway-rout
 import type { Attachment } from "../../../host/containers/attachment.ts";
 import type { RoutingState, TableSpec } from "../../../host/kernel/state.ts";
 import { tableId } from "../../../host/kernel/tables.ts";
-import type { Address } from "../../../host/netlink/address.ts";
+import type { InterfaceAddress } from "../../../host/netlink/address.ts";
 import { netnsOfName } from "../../../host/netns.ts";
 import type { Element } from "../../../host/nftables/rules.ts";
 import type { Disk } from "../durable.ts";
@@ -121,7 +121,7 @@ export class Machine {
   }
 
   /** The addresses on its bridges. */
-  addresses(): readonly Address[] {
+  addresses(): readonly InterfaceAddress[] {
     return [...this.routing.values()].flatMap(({ addresses = [] }) => addresses);
   }
 

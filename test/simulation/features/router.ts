@@ -75,7 +75,7 @@ export class FeatureRouter {
     const spoofing = new AntiSpoofing(kernel);
     const adoption = machine.veths.adopt(machine.rowFiles.read());
     this.table = this.#table(adoption.ended);
-    const context = composition.contextOf({
+    const context = composition.createContext({
       identity: host.identity,
       mac: host.identity.id,
       mtu: 1_400,

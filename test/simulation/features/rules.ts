@@ -9,7 +9,7 @@ import { wholeOf } from "../../../features/policy/compiler/rule-set.ts";
 import { announcements } from "../../../features/subnet-routes/announcement.ts";
 import { routeApprovals } from "../../../features/subnet-routes/approval.ts";
 import { bridgeOf, defaultNetwork } from "../../../host/devices/network-devices.ts";
-import { overlaps, rangeOf } from "../../../ipam-crdt/range.ts";
+import { overlaps, rangeOfCidr } from "../../../ipam-crdt/range.ts";
 import { pick } from "../draw.ts";
 import { shownOn } from "../operator.ts";
 import { componentsOf } from "../topology-checker.ts";
@@ -191,7 +191,10 @@ function* networksAgree({ router }: Running, all: readonly Running[]): Iterable<
       yield `network ${name} has another subnet on ${first.host.name}, without a warning`;
     const { subnet } = router.features.networks.get(name);
     for (const other of router.features.networks.separate())
-      if (other.name !== name && (other.number === here.number || overlaps(rangeOf(other.subnet), rangeOf(subnet))))
+      if (
+        other.name !== name &&
+        (other.number === here.number || overlaps(rangeOfCidr(other.subnet), rangeOfCidr(subnet)))
+      )
         yield `network ${name} at ${formatCidr(subnet)} collides with ${other.name}, without a warning`;
   }
 }

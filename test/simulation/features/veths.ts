@@ -11,7 +11,7 @@ import { addressChanges } from "../../../host/kernel/addresses.ts";
 import { routeChanges } from "../../../host/kernel/routes.ts";
 import { sharedRouteChanges } from "../../../host/kernel/shared-routes.ts";
 import type { KernelState, TableSpec } from "../../../host/kernel/state.ts";
-import type { Address } from "../../../host/netlink/address.ts";
+import type { InterfaceAddress } from "../../../host/netlink/address.ts";
 import type { LinkSummary } from "../../../host/netlink/link-message.ts";
 import { ownProtocol, type Route } from "../../../host/netlink/route.ts";
 import { notANamespace } from "../../../host/netns.ts";
@@ -23,7 +23,7 @@ export interface Netns {
   readonly paths: string[];
   /** The main table, and the routes that weave adds to the local table. */
   routes: (Route & { readonly protocol: number })[];
-  addresses: Address[];
+  addresses: InterfaceAddress[];
   readonly sysctls: Record<string, string>;
   /** Its nftables tables, by name. */
   readonly tables: Map<string, TableSpec>;

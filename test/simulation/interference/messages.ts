@@ -11,10 +11,10 @@ import { shortIdOf } from "../../../base/host-id.ts";
 import { kemCiphertextBytes, kemPublicKeyBytes } from "../../../crypto/crypto.ts";
 import { decode as decodeSession } from "../../../datapath/wire.ts";
 import { encodeRecords, type SignatureDomain, signRecord } from "../../../gossip/signed-record.ts";
-import { decodeMessage as decodeSurvey } from "../../../gossip/survey/wire.ts";
+import { decodeSurveyMessage } from "../../../gossip/survey/wire.ts";
 import { decodeFrame } from "../../../gossip/wire.ts";
 import { decodeContent, ringKindName, versionStep } from "../../../ipam-crdt/record.ts";
-import { decodeMessage as decodeIpam } from "../../../ipam-crdt/wire.ts";
+import { decodeIpamMessage } from "../../../ipam-crdt/wire.ts";
 import { decodeAdmissionRequest } from "../../../mesh/members/credentials.ts";
 import { decodeStatement, membersKindName } from "../../../mesh/members/statement.ts";
 import { packLinks } from "../../../mesh/packed-links.ts";
@@ -38,12 +38,12 @@ const numbers = [0, 1, 1, 2, 3, 16, 255, 1_400, routerPort, 65_535, 0x7fff_ffff,
 const validators: Readonly<Record<string, (bytes: Uint8Array) => boolean>> = {
   "mesh.Control": (bytes) => decodeControl(bytes).ok,
   "gossip.Envelope": (bytes) => decodeFrame(bytes).ok,
-  "ipam.Message": (bytes) => decodeIpam(bytes).ok,
+  "ipam.Message": (bytes) => decodeIpamMessage(bytes).ok,
   "ipam.Record": (bytes) => decodeContent(bytes) !== undefined,
   "members.Statement": (bytes) => decodeStatement(bytes).ok,
   "members.AdmissionRequest": (bytes) => decodeAdmissionRequest(bytes) !== undefined,
   "weave_session.SessionMessage": (bytes) => decodeSession(bytes).ok,
-  "weave_survey.Message": (bytes) => decodeSurvey(bytes) !== undefined,
+  "weave_survey.Message": (bytes) => decodeSurveyMessage(bytes) !== undefined,
 };
 
 /** Returns the full names of all message types, such as `ipam.Seal`. */

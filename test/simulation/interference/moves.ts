@@ -1,12 +1,12 @@
 /** The attacker's moves: one for each alternative of each channel's message, and for each kind of shared value. */
 import { recordPages } from "../../../features/containers/record-entry.ts";
-import { contentOf, valuesDomain } from "../../../gossip/shared-values.ts";
+import { encodeValueRecord, valuesDomain } from "../../../gossip/shared-values.ts";
 import { encodeRecords, signRecord } from "../../../gossip/signed-record.ts";
 import { signUnicast } from "../../../gossip/unicast.ts";
 import { encodeBroadcast, encodeBroadcastFrame, encodeExchange, encodeUnicastFrame } from "../../../gossip/wire.ts";
 import { encodeControl } from "../../../mesh/wire.ts";
 import { channels, unicastChannels } from "../../../router/core/core-machines.ts";
-import { kinds } from "../../../router/core/shared-values.ts";
+import { sharedValueKinds } from "../../../router/core/shared-values.ts";
 import { between, chance, pick } from "../draw.ts";
 import type { Knowledge } from "./knowledge.ts";
 import { alternativesOf, type Messages } from "./messages.ts";
@@ -40,7 +40,7 @@ const broadcastMoves: Record<keyof typeof channels, readonly (readonly [string, 
   ipam: movesFor("ipam.Record", (known, messages, kind) =>
     spread(known, channels.ipam, messages.encode("ipam.RingDelta", undefined, { records: messages.ringRecords(kind) })),
   ),
-  values: kinds.map((kind) => [`value ${kind.declaration.name}`, (known) => hostileValues(known, kind)]),
+  values: sharedValueKinds.map((kind) => [`value ${kind.declaration.name}`, (known) => hostileValues(known, kind)]),
 };
 
 /** Small messages that leave the attacker connected and within its budgets. */
@@ -61,7 +61,7 @@ export const controlMoves: ReadonlyMap<string, Move> = new Map(
 
 /** Large values of each kind that a confined host may share. */
 export const largeMoves: ReadonlyMap<string, Move> = new Map(
-  kinds.flatMap((kind) =>
+  sharedValueKinds.flatMap((kind) =>
     kind.declaration.isWithin
       ? [[`large ${kind.declaration.name}`, (known: Knowledge) => largeValues(known, kind)] as const]
       : [],
@@ -148,7 +148,7 @@ function share(known: Knowledge, kind: ValueKind, page: number, value: Uint8Arra
   const record = signRecord(crypto, self, valuesDomain, {
     epoch: 0,
     version: unixMs + page,
-    content: contentOf({ name, value }),
+    content: encodeValueRecord({ name, value }),
   });
   return spread(known, channels.values, encodeRecords([record]));
 }

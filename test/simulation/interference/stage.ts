@@ -4,7 +4,7 @@ import { assert } from "../../../base/assert.ts";
 import { keyBytes, type PeerKey } from "../../../base/host-id.ts";
 import type { Random } from "../../../base/random.ts";
 import type { Millis } from "../../../base/time.ts";
-import { type Identity, identityOf } from "../../../crypto/identity.ts";
+import { deriveIdentity, type Identity } from "../../../crypto/identity.ts";
 import { defaultNetworkName, numberOf } from "../../../features/networks/network.ts";
 import { storedRecoveryKey } from "../../../mesh/members/member-records.ts";
 import type { GrantedNetwork } from "../../../mesh/members/terms.ts";
@@ -44,7 +44,7 @@ export class Stage {
     this.sites = [siteOf(isFormerAdmin ? 1 : 0), siteOf(2), siteOf(3)];
     const subnet = { address: this.attacker.launch.range.address + 0x4000, prefixLength: 24 };
     this.target = { name: "back", number: numberOf("back"), subnet };
-    this.ghosts = [1, 2].map((ghost) => identityOf(world.crypto, world.random(`ghost ${ghost}`).bytes(32)));
+    this.ghosts = [1, 2].map((ghost) => deriveIdentity(world.crypto, world.random(`ghost ${ghost}`).bytes(32)));
     world.operator.confinements.set(this.attacker, usesDefaultNetwork ? defaultNetworkName : confinedNetwork);
     this.#setUp(isFormerAdmin);
   }

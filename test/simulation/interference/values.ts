@@ -2,11 +2,11 @@
 import * as v from "valibot";
 import { formatCidr, formatIpv4 } from "../../../base/address.ts";
 import { utf8Encode } from "../../../base/bytes.ts";
-import type { kinds } from "../../../router/core/shared-values.ts";
+import type { sharedValueKinds } from "../../../router/core/shared-values.ts";
 import { between, chance, pick } from "../draw.ts";
 import type { Knowledge } from "./knowledge.ts";
 
-export type ValueKind = (typeof kinds)[number];
+export type ValueKind = (typeof sharedValueKinds)[number];
 
 /** The properties by which valibot's schemas describe themselves. */
 interface Schema extends v.GenericSchema {

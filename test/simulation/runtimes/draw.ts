@@ -1,7 +1,7 @@
 /** Draws the scenarios of `./test/simulate --runtimes`. */
 import { type Random, randomBelow, seededRandom } from "../../../base/random.ts";
 import type { Millis } from "../../../base/time.ts";
-import { phases } from "../../../host/containers/attachment.ts";
+import { attachmentPhases } from "../../../host/containers/attachment.ts";
 import { alike, scenarioOf } from "../by-hand.ts";
 import { pick } from "../draw.ts";
 import type { Scenario, Step } from "../scenario.ts";
@@ -12,7 +12,7 @@ export const workFromMs: Millis = 4_000;
 const workForMs: Millis = 20_000;
 /** Docker makes its egress interface itself, and removes it too. */
 export const crashPoints = [
-  ...phases.map((phase) => ({ port: "own", phase }) as const),
+  ...attachmentPhases.map((phase) => ({ port: "own", phase }) as const),
   ...(["plugged", "enforced", "open"] as const).map((phase) => ({ port: "egress", phase }) as const),
 ];
 

@@ -8,7 +8,7 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { argv } from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect as connectTls, createSecureContext } from "node:tls";
-import { identityOf } from "../../../../crypto/identity.ts";
+import { deriveIdentity } from "../../../../crypto/identity.ts";
 import { realCrypto, systemRandom } from "../../../../crypto/primitives.ts";
 import {
   certificateMessage,
@@ -38,7 +38,7 @@ const slotHolders = 280;
 
 const attack = JSON.parse(argv[2] ?? "") as Attack;
 const secret = Buffer.from(attack.secret, "hex");
-const identity = identityOf(realCrypto, Buffer.from(attack.seed, "hex"));
+const identity = deriveIdentity(realCrypto, Buffer.from(attack.seed, "hex"));
 const secureContext = createSecureContext(contextOptionsOf(realCrypto, identity.seed));
 const proof = proofOptions(secret);
 const clientOptions = { secureContext, rejectUnauthorized: false, ...proof };

@@ -10,9 +10,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { connect, type TLSSocket } from "node:tls";
 import { utf8Encode } from "../../../../base/bytes.ts";
 import type { PeerKey } from "../../../../base/host-id.ts";
-import { identityOf } from "../../../../crypto/identity.ts";
+import { deriveIdentity } from "../../../../crypto/identity.ts";
 import { realCrypto as crypto, systemRandom } from "../../../../crypto/primitives.ts";
-import { contentOf, valuesDomain } from "../../../../gossip/shared-values.ts";
+import { encodeValueRecord, valuesDomain } from "../../../../gossip/shared-values.ts";
 import { encodeRecords, signRecord } from "../../../../gossip/signed-record.ts";
 import { handshakeSecretOf } from "../../../../mesh/members/member-records.ts";
 import { routerOptions } from "../../../../mesh/testing/hostile-tls.ts";
@@ -60,7 +60,7 @@ export class HostileMember {
   /** Signs a new version of a value below this host's key, such as `endpoints/0`. */
   record(name: string, json: unknown): Uint8Array {
     const { identity } = this.member;
-    const content = contentOf({ name: `${identity.key}/${name}`, value: utf8Encode(JSON.stringify(json)) });
+    const content = encodeValueRecord({ name: `${identity.key}/${name}`, value: utf8Encode(JSON.stringify(json)) });
     return signRecord(crypto, identity, valuesDomain, { epoch: 0, version: ++this.#version, content }).bytes;
   }
 
@@ -76,6 +76,6 @@ function memberOfThisHost(): Member {
   const row = store.prepare("SELECT value FROM state WHERE key = 'members/recovery-key'").get();
   store.close();
   const recoveryKey = Buffer.from(row?.["value"] as Uint8Array).toString() as PeerKey;
-  const identity = identityOf(crypto, new Uint8Array(Buffer.from(seed, "hex")));
+  const identity = deriveIdentity(crypto, new Uint8Array(Buffer.from(seed, "hex")));
   return new Member(systemRandom, handshakeSecretOf(crypto, recoveryKey), identity);
 }
