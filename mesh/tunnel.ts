@@ -169,7 +169,7 @@ function certificateFault(error: NodeJS.ErrnoException & { cert?: { subjectaltna
     case "CERT_NOT_YET_VALID":
       return "is not valid yet; correct this host's clock";
     default:
-      return `is not trusted (${error.code}); serve the full chain, or add its CA to this host's store, then run weave stop and weave launch`;
+      return `is not trusted (${error.code}); serve the full chain, or add its CA to this host's store, then run weave restart`;
   }
 }
 

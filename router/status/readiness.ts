@@ -100,7 +100,7 @@ function peersCheck({ mesh, datapath }: RouterStatus): Check {
 
 /** Says that one of the router's interfaces has been deleted, and what to do. */
 export function goneText(name: string): string {
-  return `the interface ${name} is gone; restart the router to create it: systemctl restart weave, or weave stop and weave launch`;
+  return `the interface ${name} is gone; restart the router to create it: weave restart`;
 }
 
 const freshMs: Millis = 1_000;

@@ -179,6 +179,16 @@ export function addCommands(program: Command): void {
   }).action(checkingConfinement(lazily(async () => (await import("../launch/set.ts")).unset)));
 
   command(program, {
+    usage: "restart",
+    summary: "Restart the router without interrupting containers",
+    details:
+      "The router starts with the options in /etc/weave/weave.conf, and the command waits until the host is ready. Containers' traffic continues, because the datapath process keeps forwarding it. To restart that process too, run weave stop and then weave launch.",
+    examples: [["restart", "for example, after editing weave.conf"]],
+  })
+    .addOption(durationOption("--timeout", "how long to wait until the host is ready", { max: "1h", default: "1m" }))
+    .action(lazily(async () => (await import("../launch/restart.ts")).restart));
+
+  command(program, {
     usage: "stop",
     summary: "Stop the router; containers keep their addresses",
     details:

@@ -29,7 +29,7 @@ const discardPort = 9;
 /** A DNS query with an empty question section. The server refuses it at once, and does not forward it upstream. */
 const emptyQuery = Buffer.from([0x67, 0x83, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
 const traceAny = "weave trace FROM TO:PORT tests any connection";
-const restart = "restart the router: weave stop, then weave launch";
+const restart = "restart the router: weave restart";
 
 /** The source or destination of a probe: a container of this host, or a made-up container on another host. */
 interface End {

@@ -190,12 +190,7 @@ async function reportIfAny(client: WeaveClient): Promise<{ report?: ReportView; 
     if (error.code === "API_UNREACHABLE") return {};
     const why = "the mesh cannot be checked without it";
     return {
-      problem: fail(
-        "router",
-        `the router does not answer: ${error.message}`,
-        why,
-        "weave logs; weave stop, then weave launch",
-      ),
+      problem: fail("router", `the router does not answer: ${error.message}`, why, "weave logs; weave restart"),
     };
   }
 }

@@ -155,7 +155,7 @@ function versions({ status: { router }, version }: MeshFacts): Finding {
     "version",
     `the command has version ${version}, the running router ${router.version}`,
     "the router still runs the old version",
-    "restart it: systemctl restart weave, or weave stop and weave launch",
+    "restart it: weave restart",
   );
 }
 
@@ -199,7 +199,7 @@ const checks: Readonly<Record<string, readonly [code: DiagnosisCode, why: string
   bridge: [
     "bridge",
     "containers of this host cannot reach anything on the mesh",
-    "restart the router, which creates the bridge again: systemctl restart weave, or weave stop and weave launch",
+    "restart the router, which creates the bridge again: weave restart",
   ],
   addresses: ["addresses", "no container can be attached", "weave status ipam shows which hosts it waits for"],
   peers: [

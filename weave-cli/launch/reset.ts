@@ -28,7 +28,7 @@ export async function reset(options: { readonly json?: boolean; readonly force?:
   const running = await runningRouter().catch((error: WeaveError) => {
     if (force) return killHungRouter(error);
     if (error.code !== "API_TIMEOUT") throw error;
-    throw new WeaveError(error.code, `${error.message}. Run weave stop and weave launch first, or weave reset --force`);
+    throw new WeaveError(error.code, `${error.message}. Run weave restart first, or weave reset --force`);
   });
   const wasInMesh = running !== undefined || hasIdentity();
   if (!wasInMesh && !force)

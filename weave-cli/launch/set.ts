@@ -4,19 +4,16 @@ import { invalidSetting, optionNamed, parseConfigFile } from "../../api/config-f
 import { configFile, flagFor, isSwitch, launchOptions, oneTimeOptions } from "../../api/launch-options.ts";
 import type { LaunchOrders } from "../../api/launch-orders.ts";
 import { runPaths } from "../../api/paths.ts";
-import type { StatusView } from "../../api/status.ts";
 import { WeaveError } from "../../base/error.ts";
-import { assertRoot, cliError } from "../error.ts";
+import { assertRoot } from "../error.ts";
 import { note, type OutputOptions, print } from "../output.ts";
 import { table } from "../render.ts";
-import { supervisorPid } from "../service/processes.ts";
-import { checkOrders, lastFailure, runningRouter, runsAs, startRouter } from "../service/router-service.ts";
+import { checkOrders, lastFailure, runningRouter, runsAs } from "../service/router-service.ts";
 import { adoptProxy, proxyDraft, storeWithProxy } from "../service/stored-proxy.ts";
 import { hasIdentity, readSettings, storedValue, withChanges } from "../service/stored-settings.ts";
-import { isRouterUnit } from "../service/systemd.ts";
-import { awaitHostNames } from "./await-host-names.ts";
 import { flagsOf } from "./flags.ts";
 import { claimLaunch } from "./launch-claim.ts";
+import { assertRestartable, restartWith } from "./restart.ts";
 
 const newMesh = "a mesh keeps the value with which it began. Run weave reset on all hosts, then launch a new mesh";
 /** Options that cannot change on a host that is in a mesh, with the remedy. */
@@ -84,7 +81,7 @@ async function change(changes: Map<string, string | undefined>, json: boolean): 
   if (running !== undefined) await assertRestartable();
   const restarted = running !== undefined && !(await runsAs(orders));
   const advice = serviceRangeAdvice(readSettings(), orders.configuration);
-  if (restarted) await restart(orders, running.router, json);
+  if (restarted) await restartWith(orders, running.router, json);
   else storeWithProxy(orders.configuration);
   // Otherwise `weave status` would still ask for the change that was just made.
   if (!isStored && lastFailure()?.code === "CONFIG_INVALID") rmSync(paths.failure, { force: true });
@@ -152,32 +149,6 @@ function assertRemovable(name: string): void {
   const positive = name.replace(/^no-/, "");
   if (positive !== name && isSwitch(positive)) throw invalidSetting(name, `the option's name is ${positive}`);
   optionNamed(name, name);
-}
-
-/** @throws SETUP_NOT_POSSIBLE */
-async function assertRestartable(): Promise<void> {
-  if (supervisorPid(runPaths(process.env)) !== undefined || (await isRouterUnit("active"))) return;
-  throw cliError(
-    "SETUP_NOT_POSSIBLE",
-    "cannot restart a router without a supervisor. If it runs with --foreground, as in a lab or in Kubernetes, change its flags there. Otherwise run weave launch first",
-  );
-}
-
-/**
- * Restarts the router with new settings. If that fails, starts it with the stored settings, and throws the first error.
- */
-async function restart(orders: LaunchOrders, before: StatusView["router"], json: boolean): Promise<void> {
-  if (!json) note("weave: restarting the router");
-  const status = await startRouter(orders).catch(async (error: unknown) => {
-    await startRouter({ configuration: readSettings(), arguments: [] });
-    if (!json) note("weave: the change failed, and the router runs with its previous settings");
-    throw error;
-  });
-  await awaitHostNames(status);
-  const { router } = status;
-  for (const warning of router.warnings) if (!before.warnings.includes(warning)) note(`weave: warning: ${warning}`);
-  if (router.mtu !== before.mtu)
-    note("weave: set the same MTU on all hosts, then restart the containers. Until then they may lose large packets");
 }
 
 function list(json: boolean): void {

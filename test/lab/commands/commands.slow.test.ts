@@ -126,6 +126,7 @@ describe("launch", () => {
     expect(await fails(3, "ROUTER_ALREADY_RUNNING", "launch", "--relay=off")).toContain("weave stop");
     // The lab launched it with --foreground.
     expect(await statusOf("h1", "set", "--relay=off")).toBe(9);
+    expect(await statusOf("h1", "restart")).toBe(9);
   });
 
   test("names the flag that is wrong, and leaves nothing running", async () => {
@@ -456,6 +457,32 @@ describe("set", () => {
     expect(await limit()).toBe(usual);
     expect(await stopPings([ping])).toMatchObject([{ lost: [] }]);
   });
+
+  test("restart reads weave.conf while traffic continues, and leaves the router alone if the file is invalid", async () => {
+    const [before, text] = [await statusOfH1(), await stored()];
+    const ping = await startPing(mesh, "h1c1", "h2c1");
+    await mesh.ok("h1", "sh", "-c", "echo 'conn-limit = 1' >>/etc/weave/weave.conf");
+    await fails(2, "CONFIG_INVALID", "restart");
+    expect((await router()).pid).toBe(before.router.pid);
+
+    await mesh.ok("h1", "sed", "-i", "s/^conn-limit = 1$/conn-limit = 60/", "/etc/weave/weave.conf");
+    expect(await json("restart")).toEqual({ changed: true, restarted: true });
+    expect(await statusOf("h1", "status", "--ready")).toBe(0);
+    expect([await limit(), (await statusOfH1()).datapath.pid]).toEqual([60, before.datapath.pid]);
+    expect(await stopPings([ping])).toMatchObject([{ lost: [] }]);
+    await json("unset", "conn-limit");
+    expect(await stored()).toBe(text);
+  });
+
+  test("restart replaces a router that hangs", { timeout: 120_000 }, async () => {
+    const { pid } = await router();
+    process.kill(pid, "SIGSTOP");
+    expect(await on("h1", "restart")).toMatchObject({
+      status: 0,
+      stderr: expect.stringContaining("killing the router"),
+    });
+    expect((await router()).pid).not.toBe(pid);
+  });
 });
 
 describe("stop, launch and reset", () => {
@@ -475,6 +502,7 @@ describe("stop, launch and reset", () => {
     expect(await json("version")).toMatchObject({ router: null });
     expect(await done("stop")).toBe("the router was not running\nit does not start at boot\n");
     await fails(7, "ROUTER_NOT_RUNNING", "reset");
+    await fails(7, "ROUTER_NOT_RUNNING", "restart");
 
     const elsewhere = "echo last words >/etc/weave/log; echo log-file = /etc/weave/log >/etc/weave/weave.conf";
     await inside("h1", "sh", "-c", elsewhere);
