@@ -4,6 +4,7 @@
  */
 import { escapeControls } from "../base/printable.ts";
 
+export const logLevelNames = ["debug", "info", "warn", "error"] as const;
 export const logLevels: Readonly<Record<string, number>> = { debug: 20, info: 30, warn: 40, error: 50 };
 
 /**

@@ -117,6 +117,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
     checkTarget(target);
     await assertOutsideOverlay(context, target);
   };
+  const configInEffect = (): RouterConfig => ({ ...config, logLevel: log.level() });
   const dialled = () => new Set(drive.status().mesh.targets);
   const map = meshMapOf(parts, warningFacts);
   drive.on("describe", () => void map.describe());
@@ -129,11 +130,13 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       containers: await containers.list(),
       names: names.status(),
       events: log.counters(),
-      options: optionsShown(config),
+      options: optionsShown(configInEffect()),
       internals: plain(withoutRecoveryKey(drive.status())),
       host: { kernel: release(), node: process.version, cpus: cpus().length, memoryBytes: totalmem() },
     }),
-    "POST /v1/options/compare": (orders) => ({ same: runsAs(orders, config, drive.status().mesh.name, context.store) }),
+    "POST /v1/options/compare": (orders) => ({
+      same: runsAs(orders, configInEffect(), drive.status().mesh.name, context.store),
+    }),
     "PUT /v1/log-level": ({ level }) => {
       log.setLevel(level);
       return done;

@@ -19,6 +19,7 @@ export interface RouterLog {
   event(now: Millis, event: EventOutput): void;
   /** How often each event happened. */
   counters(): Readonly<Record<string, number>>;
+  level(): LogLevel;
   /** Changes the log level until the router ends. */
   setLevel(level: LogLevel): void;
   /** Calls `take` for every event, without a rate limit. Returns a function that unsubscribes. */
@@ -70,6 +71,7 @@ export function openLog(options: LogOptions): RouterLog {
         logger[level](facts, name);
       }
     },
+    level: () => logger.level as LogLevel,
     setLevel(level) {
       logger.level = level;
     },

@@ -151,10 +151,11 @@ export function addCommands(program: Command): void {
     usage: "set",
     summary: "List or change the router's options",
     details:
-      "This takes the flags of weave launch; weave set --help-all lists all of them. Without flags, it lists the stored options. A change restarts the router, and is stored in /etc/weave/weave.conf if the router accepts it. Containers' traffic continues, unless you change the port, the fast path or the encryption.",
+      "This takes the flags of weave launch; weave set --help-all lists all of them. Without flags, it lists the stored options. A change restarts the router, and is stored in /etc/weave/weave.conf if the router accepts it. Containers' traffic continues, unless you change the port, the fast path or the encryption. A new log level takes effect without a restart.",
     examples: [
       ["set", "list the options"],
       ["set --relay 100mbit --no-dns", ""],
+      ["set --log-level debug", ""],
       ["set --dns", "turn the DNS server on again"],
     ],
   });

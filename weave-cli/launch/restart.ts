@@ -75,6 +75,12 @@ export async function assertRestartable(): Promise<void> {
   if (!(await isSupervised())) throw notRestartable();
 }
 
+/** Whether a router runs that belongs to another program, as in a lab or in Kubernetes. */
+export async function runsInForeground(): Promise<boolean> {
+  if ((await isSupervised()) || hasLostSupervisor(runPaths(process.env))) return false;
+  return (await runningRouter()) !== undefined;
+}
+
 async function isSupervised(): Promise<boolean> {
   return supervisorPid(runPaths(process.env)) !== undefined || (await isRouterUnit("active"));
 }

@@ -1,8 +1,10 @@
 /** `weave set` and `weave unset`: list the stored options, or change some and restart the router with them. */
 import { mkdirSync, rmSync } from "node:fs";
+import { WeaveClient } from "../../api/client.ts";
 import { invalidSetting, optionNamed, parseConfigFile } from "../../api/config-file.ts";
-import { configFile, flagFor, isSwitch, launchOptions, oneTimeOptions } from "../../api/launch-options.ts";
+import { configFile, defaultOf, flagFor, isSwitch, launchOptions, oneTimeOptions } from "../../api/launch-options.ts";
 import type { LaunchOrders } from "../../api/launch-orders.ts";
+import { logLevelNames } from "../../api/log-line.ts";
 import { runPaths } from "../../api/paths.ts";
 import { WeaveError } from "../../base/error.ts";
 import { assertRoot } from "../error.ts";
@@ -13,7 +15,7 @@ import { adoptProxy, proxyDraft, storeWithProxy } from "../service/stored-proxy.
 import { hasIdentity, readSettings, storedValue, withChanges } from "../service/stored-settings.ts";
 import { flagsOf } from "./flags.ts";
 import { claimLaunch } from "./launch-claim.ts";
-import { assertRestartable, restartWith } from "./restart.ts";
+import { assertRestartable, restartWith, runsInForeground } from "./restart.ts";
 
 const newMesh = "a mesh keeps the value with which it began. Run weave reset on all hosts, then launch a new mesh";
 /** Options that cannot change on a host that is in a mesh, with the remedy. */
@@ -32,6 +34,12 @@ export async function set(words: readonly string[], options: Readonly<Record<str
   const oneTime = oneTimeOptions.find((name) => flags.has(name));
   if (oneTime !== undefined) throw invalidSetting(`--${oneTime}`, "this flag of weave launch is never stored");
   assertRoot("set");
+  if (flags.size === 1 && flags.has("log-level") && (await runsInForeground())) {
+    // Such a router cannot be restarted from here, and in Kubernetes its weave.conf is read-only.
+    await applyLogLevel(flags.get("log-level"));
+    const text = "in effect until the router restarts; not stored, because the router runs with --foreground";
+    return print({ json }, { changed: true, restarted: false }, () => text);
+  }
   await change(flags, json);
 }
 
@@ -79,16 +87,26 @@ async function change(changes: Map<string, string | undefined>, json: boolean): 
       `this host has joined. On an admin, run weave host rename ${running.router.id} ${wish}`,
     );
   if (running !== undefined) await assertRestartable();
-  const restarted = running !== undefined && !(await runsAs(orders));
+  const isPending = running !== undefined && !(await runsAs(orders));
+  // A new log level needs no restart, which would destroy the state that the user wants to debug.
+  if (isPending && changes.has("log-level")) await applyLogLevel(changes.get("log-level"));
+  const restarted = isPending && !(await runsAs(orders));
   const advice = serviceRangeAdvice(readSettings(), orders.configuration);
   if (restarted) await restartWith(orders, running.router, json);
   else storeWithProxy(orders.configuration);
   // Otherwise `weave status` would still ask for the change that was just made.
   if (!isStored && lastFailure()?.code === "CONFIG_INVALID") rmSync(paths.failure, { force: true });
   if (advice !== undefined && (running !== undefined || hasIdentity())) note(`weave: ${advice}`);
-  print({ json }, { changed: restarted || !isStored, restarted }, () =>
+  print({ json }, { changed: isPending || !isStored, restarted }, () =>
     running ? `stored in ${configFile}, and in effect` : `stored in ${configFile} for the next start of the router`,
   );
+}
+
+/** Changes the running router's log level. Undefined restores the default. @throws CONFIG_INVALID */
+async function applyLogLevel(value: string = defaultOf("log-level")): Promise<void> {
+  const level = logLevelNames.find((name) => name === value);
+  if (level === undefined) throw invalidSetting("--log-level", `${value} is not valid. Use debug, info, warn or error`);
+  await new WeaveClient().call("PUT /v1/log-level", { level });
 }
 
 /** Returns the error with which the router would refuse these options, if any. */

@@ -127,6 +127,10 @@ describe("launch", () => {
     // The lab launched it with --foreground.
     expect(await statusOf("h1", "set", "--relay=off")).toBe(9);
     expect(await statusOf("h1", "restart")).toBe(9);
+    for (const level of ["debug", "info"]) {
+      expect(await done("set", "--log-level", level)).toContain("not stored");
+      expect((await json<ReportView>("report")).options["logLevel"]).toBe(level);
+    }
   });
 
   test("names the flag that is wrong, and leaves nothing running", async () => {
@@ -456,6 +460,16 @@ describe("set", () => {
     await json("unset", "conn-limit");
     expect(await limit()).toBe(usual);
     expect(await stopPings([ping])).toMatchObject([{ lost: [] }]);
+  });
+
+  test("a new log level is stored, and takes effect without a restart", async () => {
+    const level = async () => (await json<ReportView>("report")).options["logLevel"];
+    const { pid } = await router();
+    expect(await json("set", "--log-level", "debug")).toEqual({ changed: true, restarted: false });
+    expect(await json("set", "--log-level", "debug")).toEqual({ changed: false, restarted: false });
+    expect([await level(), await stored()]).toEqual(["debug", expect.stringContaining("log-level = debug")]);
+    expect(await json("unset", "log-level")).toEqual({ changed: true, restarted: false });
+    expect([await level(), (await router()).pid]).toEqual(["info", pid]);
   });
 
   test("restart reads weave.conf while traffic continues, and leaves the router alone if the file is invalid", async () => {
