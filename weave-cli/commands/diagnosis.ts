@@ -1,6 +1,7 @@
 /** Commands that show the state of the host and the mesh, and change nothing. */
 
-import { type Command, Option } from "commander";
+import { type Command, InvalidArgumentError, Option } from "commander";
+import { logLevelNames } from "../../api/log-line.ts";
 import { diagnoses } from "../doctor/diagnoses.ts";
 import { command, lazily } from "./command.ts";
 import { durationOption } from "./duration-option.ts";
@@ -131,21 +132,22 @@ export function addCommands(program: Command): void {
   command(program, {
     usage: "logs",
     summary: "Print the router's log",
+    details: "By default, the router does not log debug messages. To turn them on, run weave set --log-level debug.",
     examples: [
       ["logs -n 50", ""],
       ["logs -f", ""],
-      ["logs -f -n 0 --level debug", "log more, and follow it"],
+      ["logs --level warn --since 1h", "warnings and errors of the last hour"],
     ],
   })
     .option("-f, --follow", "wait for new lines")
-    .option("-n, --lines <N>", "only the last N lines")
+    .option("-n, --tail <N>", "show only the last N lines that match, or all", parseTail)
+    .addOption(new Option("--level <LEVEL>", "show only lines of this level and above").choices(logLevelNames))
     .addOption(
-      new Option("--level <LEVEL>", "set the router's log level until the router stops").choices([
-        "debug",
-        "info",
-        "warn",
-        "error",
-      ]),
+      durationOption(
+        "--since",
+        "show only lines newer than this, such as 30m or 2d, including those in rotated files",
+        { max: "366d" },
+      ),
     )
     .action(lazily(async () => (await import("../diagnosis/logs.ts")).logs));
 
@@ -174,4 +176,10 @@ export function addCommands(program: Command): void {
       ["report --json | jq .status.peers", ""],
     ],
   }).action(lazily(async () => (await import("../diagnosis/report.ts")).report));
+}
+
+function parseTail(text: string): number {
+  if (text === "all") return Number.POSITIVE_INFINITY;
+  if (/^\d+$/.test(text)) return Number(text);
+  throw new InvalidArgumentError("Use a number of lines, or all.");
 }

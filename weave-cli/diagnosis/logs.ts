@@ -1,13 +1,14 @@
 /** `weave logs`: prints the router's log as text or, with `--json`, as stored; `-f` follows it through rotation. */
 
-import { closeSync, fstatSync, openSync, readFileSync, readSync, statSync } from "node:fs";
+import { closeSync, existsSync, fstatSync, openSync, readFileSync, readSync, statSync } from "node:fs";
 import { StringDecoder } from "node:string_decoder";
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../../api/client.ts";
 import { defaultLogFile } from "../../api/defaults.ts";
-import { formatLogLine } from "../../api/log-line.ts";
-import type { RequestOf } from "../../api/routes.ts";
+import { formatLogLine, logLevels } from "../../api/log-line.ts";
 import { fallBackTo } from "../../base/ignored-errors.ts";
+import { parseJson } from "../../base/json/values.ts";
+import type { Millis } from "../../base/time.ts";
 import { cliError } from "../error.ts";
 import { printLines } from "../output.ts";
 import { storedValue } from "../service/stored-settings.ts";
@@ -15,21 +16,57 @@ import { storedValue } from "../service/stored-settings.ts";
 const pollMs = 200;
 const chunkBytes = 64 * 1024;
 
-export interface LogsOptions extends Partial<RequestOf<"PUT /v1/log-level">> {
+export interface LogsOptions {
   readonly json?: boolean;
   readonly follow?: boolean;
-  readonly lines?: string;
+  /** How many of the last matching lines to print. It may be infinite. */
+  readonly tail?: number;
+  /** The name of the lowest level to print. */
+  readonly level?: string;
+  /** The maximum age of the lines to print. */
+  readonly since?: Millis;
 }
 
 export async function logs(options: LogsOptions): Promise<void> {
-  if (options.level !== undefined) await new WeaveClient().call("PUT /v1/log-level", { level: options.level });
   const file = await logFile();
   const write = (line: string) => printLines(options.json ? line : formatLogLine(line));
+  const { lines, size } = readLog(file, options, Date.now());
+  for (const line of lines) write(line);
+  if (!options.follow) return;
+  await follow(file, size, (line) => {
+    if (matches(line, options.level)) write(line);
+  });
+}
+
+/**
+ * Returns the lines that `options` select, and the size of `file` in bytes. `now` is the wall time.
+ * @throws LOG_UNREADABLE
+ */
+export function readLog(file: string, { tail, level, since }: LogsOptions, now: Millis) {
+  const start = since === undefined ? undefined : now - since;
+  const older = start === undefined ? [] : rotatedSince(file, start).map((path) => readWhole(path).text);
   const { text, size } = readWhole(file);
-  const lines = text.split("\n").filter((line) => line !== "");
-  const count = options.lines === undefined ? lines.length : Math.max(0, Number.parseInt(options.lines, 10) || 0);
-  for (const line of lines.slice(lines.length - Math.min(count, lines.length))) write(line);
-  if (options.follow) await follow(file, size, write);
+  const all = [...older, text].flatMap((part) => part.split("\n"));
+  const lines = all.filter((line) => line !== "" && matches(line, level, start));
+  return { lines: lines.slice(Math.max(0, lines.length - (tail ?? lines.length))), size };
+}
+
+/** Whether a line has at least this level and time. A line that is not a log record always matches. */
+function matches(line: string, level: string | undefined, start?: Millis): boolean {
+  if (level === undefined && start === undefined) return true;
+  const record = (parseJson(line) ?? {}) as { readonly level?: unknown; readonly time?: unknown };
+  if (typeof record.level !== "number" || typeof record.time !== "number") return true;
+  return record.level >= (logLevels[level ?? "debug"] ?? 0) && record.time >= (start ?? 0);
+}
+
+/** Lists the rotated files that were last written at `start` or later, oldest first. */
+function rotatedSince(file: string, start: Millis): readonly string[] {
+  const paths: string[] = [];
+  for (let number = 1; ; number++) {
+    const path = `${file}.${number}`;
+    if (!existsSync(path) || statSync(path).mtimeMs < start) return paths.toReversed();
+    paths.push(path);
+  }
 }
 
 /**
