@@ -175,7 +175,7 @@ const table = {
     help: "host: the metrics report the version, containers, published ports and warnings of this host; mesh: those of all hosts, which the router queries at each scrape",
   },
   "state-dir": {
-    value: "DIR",
+    value: "DIRECTORY",
     default: defaultStateDirectory,
     help: "directory for the host's identity and addresses",
   },

@@ -89,10 +89,10 @@ export function addCommands(program: Command): void {
   }).action(lazily(async () => (await import("../installation/completion.ts")).completion));
 
   command(program, {
-    usage: "man [folder]",
-    summary: "Write the manual pages to a folder",
+    usage: "man [directory]",
+    summary: "Write the manual pages to a directory",
     examples: [["man /usr/local/share/man/man1", "then: man weave-attach"]],
-  }).action(async (folder = ".") => (await import("../installation/man.ts")).writeManual(program, folder));
+  }).action(async (directory = ".") => (await import("../installation/man.ts")).writeManual(program, directory));
 
   command(program, {
     usage: "version",
@@ -109,8 +109,8 @@ export function addCommands(program: Command): void {
 
 function withCniDirectories(made: Command): Command {
   return made
-    .option("--bin-dir <DIR>", "the runtime's folder for plugins", defaultCniFolders.binDir)
-    .option("--conf-dir <DIR>", "the runtime's folder for networks", defaultCniFolders.confDir);
+    .option("--bin-dir <DIRECTORY>", "the runtime's folder for plugins", defaultCniFolders.binDir)
+    .option("--conf-dir <DIRECTORY>", "the runtime's folder for networks", defaultCniFolders.confDir);
 }
 
 function serverOption(): Option {
