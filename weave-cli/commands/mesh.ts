@@ -183,7 +183,7 @@ export function addCommands(program: Command): void {
     usage: "restart",
     summary: "Restart the router without interrupting containers",
     details:
-      "The router starts with the options in /etc/weave/weave.conf, and the command waits until the host is ready. Containers' traffic continues, because the datapath process keeps forwarding it. To restart that process too, run weave stop and then weave launch.",
+      "The router starts with the options in /etc/weave/weave.conf, and the command waits until the host is ready. Containers' traffic continues, because the datapath process keeps forwarding it. If that process must be restarted too, use weave stop and weave launch instead.",
     examples: [["restart", "for example, after editing weave.conf"]],
   })
     .addOption(durationOption("--timeout", "how long to wait until the host is ready", { max: "1h", default: "1m" }))
