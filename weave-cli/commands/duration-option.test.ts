@@ -27,7 +27,7 @@ test.each([
 test("a bare number is rejected, with examples that the flag accepts", () => {
   expect(() => parse({ max: "1h" }, "--wait", "30")).toThrow("Add a unit, for example 30s or 30m.");
   expect(() => parse({ max: "1h" }, "--wait", "300")).toThrow("Add a unit, for example 300s.");
-  expect(() => parse({ min: "1m", max: "366d" }, "--wait", "30")).toThrow("Add a unit, for example 30m or 30h.");
+  expect(() => parse({ min: "1m", max: "366d" }, "--wait", "30")).toThrow("Add a unit, for example 30m, 30h, or 30d.");
 });
 
 test.each(["", "0", "59s", "8d", "-5m", "5 m", "5min", "1h30", "m", "soon"])(

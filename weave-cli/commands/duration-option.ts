@@ -35,7 +35,10 @@ function checkDuration(text: string, { min = "0s", max }: DurationRules): Millis
   const ms = allowedMs(text);
   if (ms !== undefined) return ms;
   const withUnits = /^[\d.]+$/.test(text) ? ["s", "m", "h", "d"].map((unit) => text + unit) : [];
-  const examples = withUnits.filter((candidate) => allowedMs(candidate) !== undefined).slice(0, 2);
-  if (examples.length > 0) throw new InvalidArgumentError(`Add a unit, for example ${examples.join(" or ")}.`);
+  const examples = withUnits.filter((candidate) => allowedMs(candidate) !== undefined);
+  if (examples.length > 0)
+    throw new InvalidArgumentError(
+      `Add a unit, for example ${new Intl.ListFormat("en", { type: "disjunction" }).format(examples)}.`,
+    );
   throw new InvalidArgumentError(`Use a duration from ${min} to ${max}. The units are s, m, h and d.`);
 }

@@ -83,7 +83,7 @@ const rows: readonly Row[] = [
   ["h2", "reset --force"],
 ];
 
-/** They only read, run for ever, make a new secret each time, or succeed only once (`invite rm`). `bootstrap` and `admin trust` have tests of their own below, `cluster k3s` one in test/kubernetes/k3s-guides, and `egress` one in ../policy/egress-lists.slow.test.ts. */
+/** They only read, run for ever, restart the router, make a new secret each time, or succeed only once (`invite rm`). `bootstrap` and `admin trust` have tests of their own below, `cluster k3s` one in test/kubernetes/k3s-guides, and `egress` one in ../policy/egress-lists.slow.test.ts. */
 const declareNothing =
   /^(diff|export|status|doctor|trace|map|logs|ps|ipam|flows|events|capture|report|version|completion|complete-words|man|kube-controller uninstall|restart|invite( rm)?|prepare|bootstrap|admin (rotate|trust)|cluster k3s|egress .*|.* (ls|lookup|show|explain|suggest))$/;
 
