@@ -5646,6 +5646,16 @@ paths:
                   type: array
                   items: {}
                   description: NetworkPolicy, ClusterNetworkPolicy and Namespace objects of Kubernetes.
+                removed:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      namespace: {type: string, minLength: 1, maxLength: 4096}
+                      name: {type: string, minLength: 1, maxLength: 4096}
+                    required: [name]
+                  description: The policies to remove. A ClusterNetworkPolicy has no namespace.
+                  default: []
                 approveHosts:
                   type: boolean
                   description: Approve the members to whose names a policy gives access for the first time.

@@ -50,6 +50,14 @@ const PolicyChangeView = v.object({
   after: v.unknown(),
 });
 
+export const removedPolicies = v.optional(
+  about(
+    v.array(v.object({ namespace: v.optional(word), name: word })),
+    "The policies to remove. A ClusterNetworkPolicy has no namespace.",
+  ),
+  [],
+);
+
 /** The API's operations for plans. `routes.ts` includes them in its table. */
 export const planRoutes = (bodyBytesMax: number) =>
   ({
@@ -74,13 +82,7 @@ export const planRoutes = (bodyBytesMax: number) =>
       summary: "Compare manifests with the stored policies and namespaces. Changes nothing",
       request: v.object({
         manifests: v.optional(about(v.array(v.unknown()), "As for `POST /v1/policy/objects`."), []),
-        removed: v.optional(
-          about(
-            v.array(v.object({ namespace: v.optional(word), name: word })),
-            "The policies to remove. A ClusterNetworkPolicy has no namespace.",
-          ),
-          [],
-        ),
+        removed: removedPolicies,
       }),
       bodyBytesMax,
       answer: v.object({ changes: about(v.array(PolicyChangeView), "The objects that would change.") }),

@@ -212,3 +212,8 @@ export const anonymousClient = "169.254.67.84";
 export function policyIdOf({ namespace = "", name }: PolicyName): string {
   return namespace === "" ? name : `${namespace}/${name}`;
 }
+
+/** Converts a name from a request, in which a ClusterNetworkPolicy's namespace may be undefined instead of absent. */
+export function policyNameOf({ namespace, name }: { namespace?: string | undefined; name: string }): PolicyName {
+  return namespace === undefined ? { name } : { namespace, name };
+}

@@ -69,7 +69,7 @@ import {
 import { MulticastView } from "./multicast.ts";
 import { namesRoutes } from "./name-routes.ts";
 import { networkRoutes } from "./networks.ts";
-import { planRoutes } from "./plan.ts";
+import { planRoutes, removedPolicies } from "./plan.ts";
 import {
   NamedEndsRequest,
   NamedEndsView,
@@ -444,6 +444,7 @@ export const routes = {
         v.array(v.unknown()),
         "NetworkPolicy, ClusterNetworkPolicy and Namespace objects of Kubernetes.",
       ),
+      removed: removedPolicies,
       approveHosts: v.optional(
         about(v.boolean(), "Approve the members to whose names a policy gives access for the first time."),
         true,

@@ -1,5 +1,6 @@
 /** NetworkPolicy, and the API's handlers for `weave policy`. */
 
+import { policyNameOf } from "../../api/policy-types.ts";
 import type { Handlers } from "../../api/routes.ts";
 import { withReading } from "../../base/metric.ts";
 import type { Feature } from "../feature.ts";
@@ -31,16 +32,12 @@ function policyHandlers(policy: HostPolicy): Pick<Handlers, PolicyRoute> {
   return {
     "GET /v1/policy": (request) => policy.status(request.policy),
     "GET /v1/policy/ends": ({ from, to }) => policy.ends(from, to),
-    "POST /v1/policy/objects": ({ manifests, allowOutdated, approveHosts }) => {
+    "POST /v1/policy/objects": ({ manifests, removed, allowOutdated, approveHosts }) => {
       if (!allowOutdated) policy.refuseOutdated(manifests);
-      // biome-ignore lint/plugin: This is not Function.prototype.apply.
-      return policy.apply(manifests, approveHosts);
+      return policy.apply(manifests, approveHosts, removed.map(policyNameOf));
     },
     "POST /v1/policy/changes": ({ manifests, removed }) => ({
-      changes: policy.changes(
-        manifests,
-        removed.map(({ namespace, name }) => (namespace === undefined ? { name } : { namespace, name })),
-      ),
+      changes: policy.changes(manifests, removed.map(policyNameOf)),
     }),
     "DELETE /v1/policy/objects/{namespace}/{name}": async (id) => ({ changed: await policy.withdraw(id) }),
     "DELETE /v1/policy/cluster-policies/{name}": async ({ name }) => ({ changed: await policy.withdraw({ name }) }),

@@ -233,16 +233,20 @@ export class HostPolicy {
    * Shares the manifests with all hosts. Resolves when they are in force on this host, even for established
    * connections.
    * @param approveHosts whether to approve the hosts that the policies trust for the first time
+   * @param removed the policies to remove in the same change. Those that do not exist are skipped
    * @throws POLICY_INVALID
    */
   async apply(
     manifests: readonly unknown[],
     approveHosts = true,
+    removed: readonly PolicyName[] = [],
   ): Promise<PolicyAppliedView & { readonly changed: boolean }> {
     const { objects } = this.preview(manifests);
     // The approvals come first, so that no connection is denied in between.
     await this.#approvals.bindNames(this.#mesh.objects.policies, objects.policies, approveHosts);
-    const { applied, changed } = await this.#mesh.shared.apply(manifests);
+    const { applied, changed: isWritten } = await this.#mesh.shared.apply(manifests);
+    const withdrawn = await Promise.all(removed.map((policy) => this.#mesh.shared.withdraw(policy)));
+    const changed = isWritten || withdrawn.includes(true);
     await this.#meshRules.controller.applied();
     await this.#connectionCheck.run();
     const policies = applied.flatMap((name) => this.#mesh.objects.policies.get(policyIdOf(name)) ?? []);

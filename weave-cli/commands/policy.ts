@@ -2,7 +2,7 @@
 
 import { type Command, Option } from "commander";
 import { command, lazily } from "./command.ts";
-import { dryRunOption } from "./plan-options.ts";
+import { dryRunOption, fileOption } from "./plan-options.ts";
 import { withWaitOptions } from "./wait-options.ts";
 
 export function addCommands(program: Command): void {
@@ -32,19 +32,29 @@ export function addCommands(program: Command): void {
 
   withWaitOptions(
     command(policy, {
-      usage: "rm <policy>",
-      summary: "Remove a policy from the whole mesh",
+      usage: "rm [policy...]",
+      summary: "Remove policies from the whole mesh",
       details:
-        "A name without a namespace means a ClusterNetworkPolicy, or a policy in the namespace default. Established connections end if the remaining policies forbid them. The command lists the connections and attempts of the last week that the removal allows or denies. --dry-run has the same exit statuses as for weave apply.",
+        "A name without a namespace means a ClusterNetworkPolicy, or a policy in the namespace default. If any name is unknown, nothing is removed. With -f, the command removes the policies of those manifests and the labels of their Namespaces, and skips any that the mesh does not have. Established connections end if the remaining policies forbid them. The command lists the connections and attempts of the last week that the removal allows or denies. --dry-run has the same exit statuses as for weave apply.",
       examples: [
-        ["policy rm shop/db", ""],
+        ["policy rm shop/db shop/web", ""],
+        ["policy rm -f shop.yaml", "all policies in a file"],
         ["policy rm --dry-run shop/db", "see what it would open"],
         ["policy rm guard", "a ClusterNetworkPolicy"],
       ],
     }),
   )
     .addOption(dryRunOption())
-    .option("--cluster", "remove the ClusterNetworkPolicy with this name")
+    .addOption(fileOption().conflicts("cluster"))
+    .option("--cluster", "remove the ClusterNetworkPolicies with these names")
+    .hook("preAction", (made) => {
+      const hasFiles = made.getOptionValue("file") !== undefined;
+      if (made.args.length > 0 && hasFiles) made.error("error: give either the names of policies or -f, not both");
+      if (made.args.length === 0 && !hasFiles)
+        made.error("error: give the names of policies, or their manifests with -f", {
+          code: "commander.missingArgument",
+        });
+    })
     .action(lazily(async () => (await import("../policy/policy-rm.ts")).withdraw));
 
   command(policy, {

@@ -125,7 +125,7 @@ async function withManifests<Result>(
   client: WeaveClient,
   manifests: readonly Manifest[],
   { json = false, allowOutdated = false }: Options,
-  use: (edit: PolicyEdit & { readonly manifests: readonly unknown[] }) => Promise<Result>,
+  use: (edit: PolicyEdit) => Promise<Result>,
 ): Promise<Result> {
   try {
     const values = manifests.map(({ value }) => value);

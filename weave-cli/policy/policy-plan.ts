@@ -3,15 +3,17 @@ import type { WeaveClient } from "../../api/client.ts";
 import type { PolicyName } from "../../api/policy-types.ts";
 import { printEnforced, type WaitOptions } from "../enforcement.ts";
 import { printLines } from "../output.ts";
-import { type Call, call } from "../plan/call.ts";
+import { call } from "../plan/call.ts";
 import { policyChange } from "../plan/changes.ts";
 import { followEffect, predictEffect, withOutdated } from "../plan/effect.ts";
 import { changeLines, effectLines, type Plan, planJson } from "../plan/plan-text.ts";
 
-export type PolicyEdit = ({ readonly manifests: readonly unknown[] } | { readonly removed: PolicyName }) & {
+export interface PolicyEdit {
+  readonly manifests: readonly unknown[];
+  readonly removed?: readonly PolicyName[];
   /** The sentences of `checkOutdated`. */
   readonly outdated?: readonly string[];
-};
+}
 
 /** The result of the request that makes a change. */
 interface Done {
@@ -21,20 +23,16 @@ interface Done {
   readonly notes?: readonly string[];
 }
 
-export function callOf(edit: PolicyEdit): Call {
-  if ("manifests" in edit) return call("POST /v1/policy/objects", { manifests: edit.manifests });
-  const { namespace, name } = edit.removed;
-  return namespace === undefined
-    ? call("DELETE /v1/policy/cluster-policies/{name}", { name })
-    : call("DELETE /v1/policy/objects/{namespace}/{name}", { namespace, name });
+export async function changesOf(
+  client: WeaveClient,
+  { manifests, removed = [] }: PolicyEdit,
+): Promise<Plan["changes"]> {
+  return (await client.call("POST /v1/policy/changes", { manifests, removed })).changes.map(policyChange);
 }
 
-export async function changesOf(client: WeaveClient, edit: PolicyEdit): Promise<Plan["changes"]> {
-  const request = "manifests" in edit ? { manifests: edit.manifests } : { removed: [edit.removed] };
-  return (await client.call("POST /v1/policy/changes", request)).changes.map(policyChange);
+export function stepsOf({ manifests, removed = [] }: PolicyEdit) {
+  return [{ setting: "policies", call: call("POST /v1/policy/objects", { manifests, removed }) }];
 }
-
-export const stepsOf = (edit: PolicyEdit) => [{ setting: "policies", call: callOf(edit) }];
 
 /** Returns the plan, and changes nothing. @throws POLICY_INVALID */
 export async function planEdit(client: WeaveClient, edit: PolicyEdit): Promise<Plan> {

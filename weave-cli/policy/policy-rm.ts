@@ -3,45 +3,130 @@
 import { WeaveClient } from "../../api/client.ts";
 import { type PolicyName, policyIdOf } from "../../api/policy-types.ts";
 import type { WeaveError } from "../../base/error.ts";
+import { isFields } from "../../base/json/values.ts";
 import type { WaitOptions } from "../enforcement.ts";
 import { cliError } from "../error.ts";
+import { note } from "../output.ts";
 import { printDryRun } from "../plan/effect.ts";
 import { planJson, planLines } from "../plan/plan-text.ts";
-import { callOf, makeEdit, planEdit } from "./policy-plan.ts";
+import { type Manifest, manifestsIn, readSources } from "./manifests.ts";
+import { changesOf, makeEdit, type PolicyEdit, planEdit } from "./policy-plan.ts";
+
+interface Options extends WaitOptions {
+  /** The names are those of ClusterNetworkPolicies. */
+  readonly cluster?: boolean;
+  readonly dryRun?: boolean;
+  readonly file?: readonly string[];
+}
 
 /**
- * Removes a policy. With `cluster`, `text` names a ClusterNetworkPolicy. That also removes a policy which the router
- * cannot read, and therefore does not list.
+ * Removes the named policies, or the objects of the manifests in `file`, in one request. Policies add up, so removing
+ * only some of them could deny connections. For that reason, an unknown name prevents the whole change.
  */
-export async function withdraw(
-  text: string,
-  {
-    cluster = false,
-    dryRun = false,
-    ...options
-  }: WaitOptions & { readonly cluster?: boolean; readonly dryRun?: boolean },
-): Promise<void> {
+export async function withdraw(names: readonly string[], options: Options): Promise<void> {
   const client = new WeaveClient();
-  const { policies, meshPolicies = [] } = await client.call("GET /v1/policy");
-  const removed: PolicyName = cluster ? { name: text } : policyToDelete([...policies, ...meshPolicies], text);
+  const { file, dryRun = false } = options;
+  const edit = await (file ? removalOfFiles(client, file) : removalOfNames(client, names, options));
   if (dryRun) {
-    const plan = await planEdit(client, { removed });
-    if (plan.changes.length > 0) return printDryRun(options, planJson(plan), planLines(plan));
-    throw cliError("POLICY_UNKNOWN", `the mesh has no policy ${text}; weave policy ls shows all`, { policy: text });
+    const plan = await planEdit(client, edit);
+    return printDryRun(options, planJson(plan), planLines(plan));
   }
-  const remove = (policy: PolicyName) => {
-    const { route, request } = callOf({ removed: policy });
-    return client.call(route, request as never);
-  };
-  await makeEdit(client, { removed }, options, async () => {
-    await remove(removed).catch((error: WeaveError) => {
-      // The name may mean a ClusterNetworkPolicy that was removed before, and so is not listed. Try it as one, so that
-      // a repeated removal succeeds.
-      if (error.code === "POLICY_UNKNOWN" && !text.includes("/")) return remove({ name: text });
-      throw error;
-    });
+  await makeEdit(client, edit, options, async () => {
+    await client.call("POST /v1/policy/objects", edit);
     return {};
   });
+}
+
+/** @throws POLICY_UNKNOWN, with all unknown names; POLICY_AMBIGUOUS, POLICY_OF_KUBERNETES */
+async function removalOfNames(
+  client: WeaveClient,
+  names: readonly string[],
+  { cluster = false, dryRun = false }: Options,
+): Promise<PolicyEdit> {
+  const { policies, meshPolicies = [] } = await client.call("GET /v1/policy");
+  const removed: PolicyName[] = [];
+  const unknown: string[] = [];
+  for (const text of new Set(names)) {
+    const meant = cluster ? { name: text } : policyToDelete([...policies, ...meshPolicies], text);
+    // A name may also mean a ClusterNetworkPolicy that is not listed, because it is unreadable or was removed before.
+    const candidates = meant.namespace === undefined || text.includes("/") ? [meant] : [meant, { name: text }];
+    const stored = await firstThat(candidates, (policy) => isStored(client, policy));
+    if (stored) removed.push(stored);
+    else if (dryRun || !(await firstThat(candidates, (policy) => wasRemoved(client, policy)))) unknown.push(text);
+  }
+  if (unknown.length === 0) return { manifests: [], removed };
+  const policy = unknown.join(", ");
+  throw cliError(
+    "POLICY_UNKNOWN",
+    `the mesh has no policy ${policy}, so nothing was removed; weave policy ls shows all`,
+    { policy },
+  );
+}
+
+/**
+ * Skips the policies that the mesh does not have, because a file may have been applied only in part. A namespace exists
+ * as long as it has containers, so removing it means removing its labels.
+ */
+async function removalOfFiles(client: WeaveClient, paths: readonly string[]): Promise<PolicyEdit> {
+  const objects = (await readSources(paths)).flatMap(({ file, text }) => manifestsIn(file, text)).map(objectOf);
+  if (objects.length === 0) throw cliError("INPUT_INVALID", `found no policy manifest in ${paths.join(", ")}`);
+  const removed: PolicyName[] = [];
+  const manifests: unknown[] = [];
+  for (const object of objects) {
+    if ("policy" in object) {
+      if (await isStored(client, object.policy)) removed.push(object.policy);
+      else note(`weave: warning: the mesh has no policy ${policyIdOf(object.policy)}`);
+      continue;
+    }
+    const blank = { apiVersion: "v1", kind: "Namespace", metadata: { name: object.namespace } };
+    const [change] = await changesOf(client, { manifests: [blank] });
+    if (change?.action === "change") manifests.push(blank);
+  }
+  return { manifests, removed };
+}
+
+/** Reads only the kind and the name, so that the rest of the manifest need not be valid. @throws INPUT_INVALID */
+export function objectOf({
+  file,
+  value,
+  lineOf,
+}: Manifest): { readonly policy: PolicyName } | { readonly namespace: string } {
+  const { kind, metadata } = isFields(value) ? value : {};
+  const { name, namespace: given } = isFields(metadata) ? metadata : {};
+  const namespace = given ?? "default";
+  if (typeof name === "string" && typeof namespace === "string") {
+    if (kind === "NetworkPolicy") return { policy: { namespace, name } };
+    if (kind === "ClusterNetworkPolicy") return { policy: { name } };
+    if (kind === "Namespace") return { namespace: name };
+  }
+  const line = lineOf("");
+  const text = `${file}:${line}: expected a NetworkPolicy, ClusterNetworkPolicy or Namespace with metadata.name`;
+  throw cliError("INPUT_INVALID", text, { file, line });
+}
+
+async function isStored(client: WeaveClient, policy: PolicyName): Promise<boolean> {
+  return (await changesOf(client, { manifests: [], removed: [policy] })).length > 0;
+}
+
+/**
+ * Whether a policy that is not stored has existed before, in which case a repeated removal succeeds. The router tells
+ * that only in its answer to a removal, which changes nothing here.
+ * @throws POLICY_OF_KUBERNETES
+ */
+async function wasRemoved(client: WeaveClient, { namespace, name }: PolicyName): Promise<boolean> {
+  try {
+    if (namespace === undefined) await client.call("DELETE /v1/policy/cluster-policies/{name}", { name });
+    else await client.call("DELETE /v1/policy/objects/{namespace}/{name}", { namespace, name });
+    return true;
+  } catch (error) {
+    if ((error as WeaveError).code === "POLICY_UNKNOWN") return false;
+    throw error;
+  }
+}
+
+async function firstThat<Item>(items: readonly Item[], holds: (item: Item) => Promise<boolean>) {
+  for (const item of items) if (await holds(item)) return item;
+  return undefined;
 }
 
 /**

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { PolicyView } from "../../api/policy.ts";
 import { manifestsIn } from "./manifests.ts";
 import { parseTarget, policyNamed } from "./policy.ts";
-import { policyToDelete } from "./policy-rm.ts";
+import { objectOf, policyToDelete } from "./policy-rm.ts";
 
 test.each([
   ["shop/db", "shop/db", undefined],
@@ -92,4 +92,23 @@ test("a name that a cluster policy and a policy in default share deletes neither
 
 test("a name without its namespace deletes nothing, and the error has the full name", () => {
   expect(() => policyToDelete(policies, "db")).toThrow(/weave policy rm shop\/db$/);
+});
+
+test("policy rm -f needs only the kind and the name of each manifest", () => {
+  const objectsIn = (...lines: readonly string[]) => manifestsIn("f", lines.join("\n---\n")).map(objectOf);
+  const named = (kind: string, rest = "") => `{ kind: ${kind}, metadata: { name: a, ${rest} } }`;
+  expect(
+    objectsIn(
+      named("NetworkPolicy"),
+      named("NetworkPolicy", "namespace: shop"),
+      named("ClusterNetworkPolicy"),
+      named("Namespace"),
+    ),
+  ).toEqual([
+    { policy: { namespace: "default", name: "a" } },
+    { policy: { namespace: "shop", name: "a" } },
+    { policy: { name: "a" } },
+    { namespace: "a" },
+  ]);
+  expect(() => objectsIn(named("Namespace"), named("Service"))).toThrow("f:3: expected a NetworkPolicy");
 });

@@ -68,6 +68,8 @@ const rows: readonly Row[] = [
   ["h1", "dns revoke h2 scanner", ["dns revoke h2 scaner", 4]],
   ["h1", "apply -f guard.yaml", ["apply -f guard.yaml --prune", 2]],
   ["h1", "policy rm guard", ["policy rm gard", 4]],
+  ["h1", "apply -f - <guard.yaml", ["policy rm guard gard", 4]],
+  ["h1", "policy rm -f guard.yaml", ["policy rm -f mesh.yaml", 2]],
   ["h1", "apply -f mesh.yaml", ["apply -f mesh.yaml guard.yaml", 2]],
   ["h1", "cni install --bin-dir cni --conf-dir cni"],
   ["h1", "cni uninstall --bin-dir cni --conf-dir cni"],

@@ -98,6 +98,28 @@ test("weave diff compares manifests, and --json has the same fields as for a mes
   );
 });
 
+test("policy rm removes several policies, or a file's objects, in one change, and none if a name is unknown", async () => {
+  const policies = ["a", "b", "c", "d"].map((name) => networkPolicy(`idle/${name}`, selecting("nothing")));
+  const namespace = { apiVersion: "v1", kind: "Namespace", metadata: { name: "idle", labels: { team: "a" } } };
+  const file = await lab.file("idle.json", JSON.stringify({ kind: "List", items: [namespace, ...policies] }));
+  await sh("h1", `weave apply -f ${file}`);
+  expect(await lab.attempt("h1", "weave policy rm idle/a idle/x idle/y")).toMatchObject({
+    status: 4,
+    stderr: expect.stringContaining("no policy idle/x, idle/y"),
+  });
+  expect(await sh("h1", "weave policy rm idle/a idle/b")).toBe(
+    "- policy idle/a\n- policy idle/b\nenforced on 3 of 3 hosts",
+  );
+  expect(await lab.attempt("h1", `weave policy rm -f ${file}`)).toMatchObject({
+    status: 0,
+    stdout: expect.stringMatching(
+      /^~ namespace idle\n.*team: a\n- policy idle\/c\n- policy idle\/d\nenforced on 3 of 3/,
+    ),
+    stderr: expect.stringContaining("the mesh has no policy idle/a"),
+  });
+  expect(await lab.json("h1", "policy", "ls")).toMatchObject({ policies: [{ name: "db" }] });
+});
+
 test("a forged packet from outside the mesh opens no connection past a policy", async () => {
   await sh("h1", "sysctl -w net.ipv4.ip_forward=1; ip route add default via 10.99.0.2");
   await sh(db, "nft 'table ip t { chain t { type filter hook input priority 0; udp dport 5300 counter; }; }'");
