@@ -12,6 +12,7 @@ export const hasHistory = git("rev-parse", "--is-shallow-repository") === "false
  * Its topology records have no short id.
  * Its switches have positive names, such as `dns`.
  * It stores the keys that an admin has confirmed as `trusted/KEY/NAME`.
+ * Its mesh files have `version: 1`.
  */
 export function previousRelease(): string {
   const tags = git("tag", "--merged=HEAD", "--no-contains=HEAD", "--sort=-version:refname").split("\n");

@@ -50,7 +50,7 @@ export class Workload {
       metadata: { name: `old-${at}` },
       spec: selecting("old"),
     }));
-    writeFileSync(join(this.#packages, "mesh.yaml"), JSON.stringify({ policies }));
+    writeFileSync(join(this.#packages, "mesh.yaml"), JSON.stringify({ version: 1, policies }));
     await this.#admin.weave("apply", "-f", "/packages/mesh.yaml");
   }
 
@@ -88,7 +88,7 @@ export class Workload {
       spec: { ...selecting("web"), ingress: [{ from, ports: [{ port: 80 }] }] },
     };
     const hosts = Object.fromEntries(publishers.map(({ name }) => [name, { publish }]));
-    writeFileSync(join(this.#packages, "mesh.yaml"), JSON.stringify({ hosts, policies: [policy] }));
+    writeFileSync(join(this.#packages, "mesh.yaml"), JSON.stringify({ version: 1, hosts, policies: [policy] }));
     await this.#admin.weave("apply", "--prune", "-f", "/packages/mesh.yaml", "--trust", this.#steady.name);
     await this.#steady.weave("apply", "--prune", "-f", "/packages/mesh.yaml");
     for (const { underlayAddress } of publishers)

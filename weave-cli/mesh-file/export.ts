@@ -26,6 +26,7 @@ import {
   shortName,
 } from "./mesh.ts";
 import { readMeshFile } from "./read.ts";
+import { meshFileVersion } from "./schema.ts";
 import { isBlankNamespace } from "./shared-steps.ts";
 
 export interface Exported {
@@ -70,6 +71,7 @@ export function exportOf(mesh: Mesh): Exported {
   const unapproved = members.filter((member) => trusted.has(member.name) && lacksApproval(mesh, member));
   const keyOf = (member: MemberView) => (unapproved.includes(member) ? {} : { key: member.key });
   const file = withoutEmpty({
+    version: meshFileVersion,
     networks: networksOf(mesh, new Set(listed.flatMap((entry) => entry.networks))),
     hosts: Object.fromEntries(listed.map(({ member, fields }) => [member.name, { ...keyOf(member), ...fields }])),
     policies: mesh.policies

@@ -9,7 +9,7 @@ import { readSources } from "../policy/manifests.ts";
 import { inputOf } from "./input.ts";
 import type { ApplyOptions } from "./operations.ts";
 
-const mesh = "hosts: { vps: {} }";
+const mesh = "version: 1\nhosts: { vps: {} }";
 const manifest = "apiVersion: v1\nkind: Namespace\nmetadata: { name: shop }";
 
 function read(texts: readonly string[], options: ApplyOptions = {}) {
@@ -37,6 +37,10 @@ test.each<[readonly string[], ApplyOptions, RegExp]>([
   expect(() => read(texts, options)).toThrow(
     expect.objectContaining({ code: "INPUT_INVALID", message: expect.stringMatching(message) }),
   );
+});
+
+test("a newer mesh file is recognized, whatever else it has", () => {
+  expect(() => read([`version: 2\nkind: Mesh\n---\n${manifest}`])).toThrow(/^f1:1: .*Upgrade weave/);
 });
 
 test("a directory stands for its YAML and JSON files, in the order of their names", async () => {

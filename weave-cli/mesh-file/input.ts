@@ -4,14 +4,14 @@ import { isMap, isScalar, parseAllDocuments } from "yaml";
 import { cliError } from "../error.ts";
 import { asKubectl, type Manifest, manifestsIn, type Source } from "../policy/manifests.ts";
 import type { ApplyOptions } from "./operations.ts";
-import { type ReadFile, readMeshFile } from "./read.ts";
+import { type ReadFile, readMeshFile, refuseNewerVersion } from "./read.ts";
 
 export type Input = { readonly meshFile: ReadFile } | { readonly manifests: readonly Manifest[] };
 
 type Kind = "mesh file" | "manifest" | "unknown";
 
 const manifestKeys = ["apiVersion", "kind", "metadata", "spec"];
-const meshFileKeys = ["networks", "hosts", "policies"];
+const meshFileKeys = ["version", "networks", "hosts", "policies"];
 
 /**
  * Parses either one mesh file or any number of manifests. Skips empty files.
@@ -50,8 +50,11 @@ export function inputOf(paths: readonly string[], sources: readonly Source[], op
 }
 
 /** Returns the kind of each YAML document that is not empty. Syntax errors are left to the reader of that kind. */
-function kindsIn({ text }: Source): readonly Kind[] {
-  return parseAllDocuments(text, asKubectl).flatMap(({ contents, errors }): Kind | readonly [] => {
+function kindsIn({ file, text }: Source): readonly Kind[] {
+  return parseAllDocuments(text, asKubectl).flatMap((document): Kind | readonly [] => {
+    // A newer mesh file may have any fields, even those of a manifest.
+    refuseNewerVersion(file, text, document);
+    const { contents, errors } = document;
     const isEmpty = contents === null || (isScalar(contents) && contents.value === null);
     if (isEmpty && errors.length === 0) return [];
     const hasAny = (keys: readonly string[]) => isMap(contents) && keys.some((key) => contents.has(key));

@@ -57,8 +57,11 @@ const mesh: Mesh = {
   members: [member(home, "home", "admin"), member(vps, "vps", "member", ["weave"]), member(gone, "vps", "ejected")],
 };
 
+/** Adds the version if it is missing. It goes last, so that the lines of `text` keep their numbers. */
+const versioned = (text: string) => (text === "" || /^version:/m.test(text) ? text : `${text}\nversion: 1`);
+
 function plan(text: string, changes: Partial<Mesh> = {}, prune = false, trust: readonly string[] = []) {
-  const planning = { file: readMeshFile("f", text), mesh: { ...mesh, ...changes }, prune };
+  const planning = { file: readMeshFile("f", versioned(text)), mesh: { ...mesh, ...changes }, prune };
   checkFile(planning.file, planning.mesh, prune);
   const planned = planOf(planning, trust);
   return { ...planned, lines: planned.steps.map(({ action, setting }) => `${action} ${setting}`) };
@@ -76,6 +79,7 @@ describe("the JSON Schema", () => {
     expect(isValid(parse(example))).toBe(true);
     expect(plan(example).lines).toContain("add policy shop/db");
     expect(isValid(parse(example.replace("container:", "contaner:")))).toBe(false);
+    expect(isValid(parse(example.replace("version: 1", "")))).toBe(false);
   });
 });
 
@@ -124,6 +128,21 @@ test.each([
     "f:8: policies[0].spec.ingress[0].ports[0].port: has a value that JSON cannot hold",
   ],
 ])("an error names its line: %j", (text, message) => expect(() => plan(text)).toThrow(message));
+
+describe("the version", () => {
+  test.each([
+    ["hosts: { vps: { confinment: [] } }", 'f:1: the mesh file has no version. Add the line "version: 1"'],
+    ['version: "1"', 'f:1: version: must be the number 1, not "1"'],
+    ["version: 0", "f:1: version: must be the number 1, not 0"],
+    ["hosts: !new [.inf]\nversion: 2\nsites: {}\n---\nmore: 1", /^f:2: the mesh file has version 2, .* Upgrade weave/],
+  ])("is checked before the other fields: %j", (text, message) =>
+    expect(() => readMeshFile("f", text)).toThrow(message),
+  );
+
+  test("is the first field of an export", () => {
+    expect(exportOf({ ...mesh, others: new Map([[vps, nothing]]) }).text).toMatch(/^#.*\nversion: 1\n/);
+  });
+});
 
 describe("a grant", () => {
   const file = (key = "") => `hosts: { vps: { ${key && `key: ${key},`} confinement: none, routes: { default: {} } } }`;
@@ -185,7 +204,11 @@ describe("a grant", () => {
   });
 
   test("by a policy does not reach an unapproved host through an export", () => {
-    const policies = readMeshFile("f", allowing("vps")).policies.map(({ id, content }) => ({ id, content, by: home }));
+    const policies = readMeshFile("f", versioned(allowing("vps"))).policies.map(({ id, content }) => ({
+      id,
+      content,
+      by: home,
+    }));
     const present = { ...mesh, policies, others: new Map([[vps, nothing]]) };
     expect(exportOf(present).text).not.toContain(vps);
     expect(exportOf({ ...present, trusted: [{ key: vps, name: "vps", implied: true }] }).text).toContain(vps);
@@ -319,9 +342,9 @@ describe("a network's allowlist", () => {
     const removal = "remove allowlist of the network shared";
     expect(plan("networks: { shared: {} }", withList).lines).toEqual([]);
     expect(plan("networks: { shared: {} }", withList, true).lines).toEqual([removal]);
-    expect(plan("{}", withList, true).lines).toEqual(["remove network shared", removal]);
+    expect(plan("version: 1", withList, true).lines).toEqual(["remove network shared", removal]);
     const networks = mesh.networks.map((known) => ({ ...known, users: ["vps"] }));
-    expect(plan("{}", { ...withList, networks }, true).lines).toEqual([]);
+    expect(plan("version: 1", { ...withList, networks }, true).lines).toEqual([]);
   });
 
   test("is refused with its line if it is invalid, or is for the network weave", () => {

@@ -1,16 +1,16 @@
 /** Reads the text of a mesh file, as strictly as manifests are read. Pure. */
 
-import { parseAllDocuments } from "yaml";
+import { type Document, parseAllDocuments } from "yaml";
 import type { PendingRecord } from "../../api/feature-level.ts";
 import type { WeaveError } from "../../base/error.ts";
 import { matchSchema } from "../../base/json/read.ts";
-import { jsonIn, shown } from "../../base/json/values.ts";
+import { isFields, jsonIn, shown } from "../../base/json/values.ts";
 import { sharedValuesOf } from "../../features/policy/mesh-objects.ts";
 import { unwrapContent } from "../../features/requirement.ts";
 import { cliError } from "../error.ts";
 import { lineOf } from "../policy/manifest-line.ts";
 import { asKubectl, survivesJson } from "../policy/manifests.ts";
-import { MeshFile } from "./schema.ts";
+import { MeshFile, meshFileVersion } from "./schema.ts";
 
 /** The keys and indexes that lead to a field. */
 export type Path = readonly (string | number)[];
@@ -43,6 +43,7 @@ export function readMeshFile(name: string, text: string): ReadFile {
   const lineAt = (offset: number) => text.slice(0, offset).split("\n").length;
   const [document, second] = parseAllDocuments(text, { ...asKubectl, prettyErrors: false });
   if (document === undefined) throw invalid(1, "the file is empty. weave export prints the present settings");
+  refuseNewerVersion(name, text, document);
   if (second !== undefined)
     throw invalid(lineAt(second.range[0]), "a mesh file has one YAML document. List the policies under policies");
   const [error] = [...document.errors, ...document.warnings];
@@ -58,6 +59,8 @@ export function readMeshFile(name: string, text: string): ReadFile {
   } catch (cause) {
     throw invalid(1, (cause as Error).message);
   }
+  if (isFields(value) && value["version"] === undefined)
+    throw errorAt([], `the mesh file has no version. Add the line "version: ${meshFileVersion}" at the top`);
   // The router gets JSON, in which `.inf` would become null, and a YAML set would become `{}`. In a policy, both
   // would allow everything.
   if (!survivesJson(value))
@@ -85,6 +88,18 @@ export function readMeshFile(name: string, text: string): ReadFile {
     if (code !== "POLICY_INVALID") throw cause;
     throw invalid(lineFor(["policies", String(facts["manifest"] ?? "")], String(facts["field"] ?? "")), message);
   }
+}
+
+/**
+ * Call this before any other check, because what looks like a mistake may be valid in a newer format.
+ * @throws MESH_FILE_INVALID
+ */
+export function refuseNewerVersion(name: string, text: string, document: Document): void {
+  const version = document.get("version");
+  if (typeof version !== "number" || !Number.isInteger(version) || version <= meshFileVersion) return;
+  const line = lineOf(text, document.contents, "version");
+  const reason = `the mesh file has version ${version}, but this release of weave reads only version ${meshFileVersion}. Upgrade weave on this host`;
+  throw cliError("MESH_FILE_INVALID", `${name}:${line}: ${reason}`, { file: name, line });
 }
 
 function fieldText(path: Path): string {

@@ -167,8 +167,12 @@ const Host = fields({
   discovery: mapOf(networkName, Discovery, "The networks whose containers the host serves through Docker's API."),
 });
 
+/** The version of the format that this release reads and writes. */
+export const meshFileVersion = 1;
+
 export type MeshFile = v.InferOutput<typeof MeshFile>;
 export const MeshFile = fields({
+  version: about(v.literal(meshFileVersion, `the number ${meshFileVersion}`), "The version of the file's format."),
   networks: mapOf(networkName, Network, "The separate networks. The network weave always exists."),
   hosts: mapOf(hostName, Host, "The settings of each host, by its name."),
   policies: v.optional(

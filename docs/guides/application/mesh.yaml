@@ -1,4 +1,5 @@
 # The mesh's settings for compose.yaml. See ../application.md.
+version: 1
 hosts:
   vps:
     # Traefik learns about the containers of these hosts.

@@ -19,7 +19,8 @@ const { on, world } = k3s;
 const hosts = ["server", "house", "cloud1", "cloud2"];
 const long = { timeout: 20 * minute };
 
-const meshFile = `networks:
+const meshFile = `version: 1
+networks:
   back: {}
 hosts:
   house: {}

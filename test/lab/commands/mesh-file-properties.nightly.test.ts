@@ -78,7 +78,10 @@ async function textOf(file: File): Promise<string> {
     { key: members.find((member) => member.name === name)?.key, ...host },
   ]);
   const policies = Object.entries(file.policies).map(([id, app]) => networkPolicy(id, selecting(app)));
-  return stringify({ networks: file.networks, hosts: Object.fromEntries(entries), policies }, { version: "1.1" });
+  return stringify(
+    { version: 1, networks: file.networks, hosts: Object.fromEntries(entries), policies },
+    { version: "1.1" },
+  );
 }
 
 /** Each right or opening that the file describes. */
@@ -210,10 +213,10 @@ test("--prune ends an exposure whose network the admin has already taken from th
     applyFile(lab.client(host), readMeshFile("file", text), { prune: true, trust: host === admin ? ["h2"] : [] });
   const exposed = async () =>
     (await lab.client("h2").call("GET /v1/settings")).own.exposed.map(({ network }) => network);
-  const before = "{ networks: { old: {} }, hosts: { h2: { confinement: none, expose: { old: {} } } } }";
+  const before = "{ version: 1, networks: { old: {} }, hosts: { h2: { confinement: none, expose: { old: {} } } } }";
   await apply(admin, before);
   await soon(() => apply("h2", before).then(exposed)).toEqual(["old"]);
-  const after = "hosts: { h2: { confinement: [weave] } }";
+  const after = "version: 1\nhosts: { h2: { confinement: [weave] } }";
   const hasNetwork = async () => (await lab.client(admin).call("GET /v1/networks")).some(({ name }) => name === "old");
   await soon(() => apply(admin, after).then(hasNetwork)).toBe(false);
   await soon(async () => (await lab.client("h2").call("GET /v1/networks")).length).toBe(1);

@@ -70,7 +70,7 @@ test("an export of what commands have set up differs on no host", async () => {
 test("diff names the recorded connections that a revoked approval, a confinement or another port would deny", async () => {
   const netns = lab.containers().find(({ name }) => name === "h1c1")?.netns;
   const deniedBy = async (host: string, hosts: object, flags: string) => {
-    writeFileSync(pathOf("other.yaml"), JSON.stringify({ hosts }));
+    writeFileSync(pathOf("other.yaml"), JSON.stringify({ version: 1, hosts }));
     const { stdout, stderr } = await attempt(host, `diff ${flags} -f ${pathOf("other.yaml")}`);
     const { denied } = (JSON.parse(stdout || expect.fail(stderr)) as { connections: PlanView }).connections;
     return denied
@@ -97,7 +97,7 @@ test("diff names the recorded connections that a revoked approval, a confinement
     "visitors h1c1 confined",
   ]);
   // Only an admin has the record of the container's host, and the server says so.
-  writeFileSync(pathOf("other.yaml"), JSON.stringify({ hosts: { [vps]: {} } }));
+  writeFileSync(pathOf("other.yaml"), JSON.stringify({ version: 1, hosts: { [vps]: {} } }));
   expect((await attempt(vps, `diff --prune -f ${pathOf("other.yaml")}`)).stdout).toMatch(
     /^! some connections were not checked: h1, h3 refused to answer.*\n(!.*\n)*! the effect of these changes is unknown: exposure/m,
   );
@@ -157,7 +157,7 @@ test("diff names the admin whose settings a file would replace", async () => {
 test("apply prints the warnings of the single commands", async () => {
   const policy = networkPolicy("shop/typo", selecting("nothing"));
   const hosts = { [office]: { routes: { [siteNetwork]: { names: { h1c1: machine } } } } };
-  writeFileSync(pathOf("other.yaml"), JSON.stringify({ hosts, policies: [policy] }));
+  writeFileSync(pathOf("other.yaml"), JSON.stringify({ version: 1, hosts, policies: [policy] }));
   const { status, stdout, stderr } = await attempt(home, `apply -f ${pathOf("other.yaml")} --trust ${office}`);
   expect(status, stdout + stderr).toBe(0);
   expect(stderr).toContain("warning: the policy shop/typo selects no container");

@@ -125,7 +125,7 @@ describe("two hosts", () => {
       spec,
     };
     writeFileSync(join(folder, "guard.yaml"), JSON.stringify(policy));
-    writeFileSync(join(folder, "mesh.yaml"), "networks: { spare: {} }");
+    writeFileSync(join(folder, "mesh.yaml"), "version: 1\nnetworks: { spare: {} }");
     await lab.ok(
       "h2",
       "sh",

@@ -104,8 +104,12 @@ test("the next release takes over this one's state, and its ordinary policies su
 
 test("the admin refuses what older hosts cannot enforce, names them, and changes nothing", async () => {
   await lab.client("h1").call("POST /v1/networks", { name: networkOfNewTerm });
-  const mesh = { networks: { extra: {} }, policies: [closeDatabases] };
-  const confining = { networks: { extra: {} }, hosts: { h3: { confinement: ["extra", networkOfNewTerm] } } };
+  const mesh = { version: 1, networks: { extra: {} }, policies: [closeDatabases] };
+  const confining = {
+    version: 1,
+    networks: { extra: {} },
+    hosts: { h3: { confinement: ["extra", networkOfNewTerm] } },
+  };
   for (const words of [
     `apply -f ${await fileOf(closeDatabases)}`,
     `apply --dry-run -f ${await fileOf(closeDatabases)}`,
@@ -165,7 +169,7 @@ test("an upgrade reopens the namespace, and a downgrade closes it again", async 
 
 test("a cluster policy closes all containers of older hosts, and its removal still reaches them", async () => {
   await onAdmin("policy rm shop/databases");
-  await onAdmin(`apply --allow-outdated -f ${await fileOf({ policies: [noTelnet] })}`);
+  await onAdmin(`apply --allow-outdated -f ${await fileOf({ version: 1, policies: [noTelnet] })}`);
   await soon(answering).toBe("newDb");
   expect(await levelProblem("h3")).toContain("blocks all traffic of its containers.");
   await onAdmin("policy rm no-telnet");

@@ -34,7 +34,7 @@ test("a feature warns after a confinement", async () => {
 });
 
 test("a confinement warns after a feature", async () => {
-  const file = await lab.file("mesh.yaml", "hosts: { h2: { confinement: [jobs] } }");
+  const file = await lab.file("mesh.yaml", "version: 1\nhosts: { h2: { confinement: [jobs] } }");
   for (const line of ["host confine h2 jobs", `apply -f ${file}`, "invite --network jobs"]) {
     await run("host unconfine h2");
     expect((await run(line)).match(/is weakened by/g), line).toHaveLength(3);

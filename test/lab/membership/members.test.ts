@@ -28,7 +28,12 @@ test("h1 is the admin, and all hosts know the same members", async () => {
 test("a mesh file that is resumed, repeated, pruned and applied again does each step once", async () => {
   const admin = lab.client("h1");
   const apply = async (content: object, done?: () => void) => {
-    const { steps } = await applyFile(admin, readMeshFile("file", JSON.stringify(content)), { prune: true }, done);
+    const { steps } = await applyFile(
+      admin,
+      readMeshFile("file", JSON.stringify({ version: 1, ...content })),
+      { prune: true },
+      done,
+    );
     return steps.map(({ action, setting }) => `${action} ${setting}`);
   };
   const file = { networks: { front: {}, back: {} }, policies: [networkPolicy("shop/db", selecting("db"))] };

@@ -18,7 +18,7 @@ const run = (host: string, name: string, flags: string) =>
 const gets = async (host: string, url: string, container = jobOn(host)) =>
   (await attempt(host, `docker exec ${container} timeout 10 wget -qO- ${url}`)).stdout === "hello\n";
 const onBoth = (url: string) => Promise.all(hosts.map((host) => gets(host, url)));
-const fileWith = (network: string) => lab.file("mesh.yaml", `networks:\n  ci: ${network}\n`);
+const fileWith = (network: string) => lab.file("mesh.yaml", `version: 1\nnetworks:\n  ci: ${network}\n`);
 
 /** Checks that neither a query for an unlisted name nor a packet for an unlisted address leaves the container. */
 async function expectRestricted(host: string, container = jobOn(host)): Promise<void> {

@@ -93,7 +93,7 @@ test("a host that is being confined is not awaited, and one whose router is sile
 
 test("a mesh file that confines a host still reports that the host does not enforce the policies", async () => {
   const confined = { confinement: ["weave"] };
-  const file = await lab.file("mesh.yaml", JSON.stringify({ hosts: { h3: confined, h33: confined } }));
+  const file = await lab.file("mesh.yaml", JSON.stringify({ version: 1, hosts: { h3: confined, h33: confined } }));
   expect((await attempt("h1", `weave diff -f ${file}`)).stderr).toMatch(/restrictions are not confirmed by .*h3/);
   const { status, stdout, stderr } = await attempt("h1", `weave apply -f ${file}`);
   expect(stdout).toMatch(/h3: confinement.*! h3 has failed/s);

@@ -87,7 +87,7 @@ test("weave diff compares manifests, and --json has the same fields as for a mes
   const differing = await lab.attempt("h1", `weave diff -f ${same} ${added}`);
   expect(differing).toMatchObject({ status: 1, stdout: expect.stringMatching(/^\+ policy shop\/idle\n/) });
   // The change affects no recorded connection, which is all that the status of a dry run tells.
-  const mesh = await lab.file("mesh.json", JSON.stringify({ networks: { spare: {} } }));
+  const mesh = await lab.file("mesh.json", JSON.stringify({ version: 1, networks: { spare: {} } }));
   const fields = ["changed", "changes", "connections", "waiting", "untrusted", "warnings"];
   for (const file of [added, mesh]) {
     const plan = JSON.parse(await sh("h1", `weave apply --dry-run --json -f ${file}`));
