@@ -79,7 +79,7 @@ beforeAll(async () => {
   }
 }, 900_000);
 
-describe("the guide", () => {
+describe("what the guide shows", () => {
   test.for(["1. Apply the mesh file", "2. Start the replicas and the database", "3. Start a proxy", "With nginx"])(
     "%s",
     (heading) => reader.follow(heading),
@@ -100,27 +100,31 @@ describe("the guide", () => {
 describe("with replicas at both sites", () => {
   testRouterRestarts([server, home, office]);
 
-  test("after a power cut, new connections avoid the host within 15 s, and an alert fires", long, async () => {
-    await using throughNginx = startProbes(lab, nginx);
-    await using throughTraefik = startProbes(lab, traefik);
-    const probes = { nginx: throughNginx, Traefik: throughTraefik };
-    await until(async () => throughNginx.ended().length > 10, { what: "the first requests" });
-    const cutMs = Date.now();
-    await cutPower(lab, office);
-    await sleep(30_000);
-    for (const [proxy, { ended }] of Object.entries(probes)) {
-      const failedAfterMs = ended().flatMap(({ beganMs, succeeded }) => (succeeded ? [] : beganMs - cutMs));
-      const lastMs = failedAfterMs.reduce((a, b) => Math.max(a, b), 0);
-      console.log(`${proxy}: the last of ${failedAfterMs.length} failed requests began ${lastMs} ms after the cut`);
-      // Without a failed request, the power cut would have proved nothing.
-      expect.soft(lastMs).toBeGreaterThan(0);
-      expect.soft(lastMs).toBeLessThan(15_000);
-      expect.soft(ended().filter(({ beganMs }) => beganMs > cutMs + 15_000).length).toBeGreaterThan(20);
-    }
-    await reader.follow("When a host fails");
-  });
+  test(
+    "after a power cut, new connections avoid the host within 15 s, and the alert that the guide shows fires",
+    long,
+    async () => {
+      await using throughNginx = startProbes(lab, nginx);
+      await using throughTraefik = startProbes(lab, traefik);
+      const probes = { nginx: throughNginx, Traefik: throughTraefik };
+      await until(async () => throughNginx.ended().length > 10, { what: "the first requests" });
+      const cutMs = Date.now();
+      await cutPower(lab, office);
+      await sleep(30_000);
+      for (const [proxy, { ended }] of Object.entries(probes)) {
+        const failedAfterMs = ended().flatMap(({ beganMs, succeeded }) => (succeeded ? [] : beganMs - cutMs));
+        const lastMs = failedAfterMs.reduce((a, b) => Math.max(a, b), 0);
+        console.log(`${proxy}: the last of ${failedAfterMs.length} failed requests began ${lastMs} ms after the cut`);
+        // Without a failed request, the power cut would have proved nothing.
+        expect.soft(lastMs).toBeGreaterThan(0);
+        expect.soft(lastMs).toBeLessThan(15_000);
+        expect.soft(ended().filter(({ beganMs }) => beganMs > cutMs + 15_000).length).toBeGreaterThan(20);
+      }
+      await reader.follow("When a host fails");
+    },
+  );
 
-  test("the replica returns with its host, and the alert ends", async () => {
+  test("the replica returns with its host, and the alert that the guide shows ends", async () => {
     await boot(lab, office);
     await expectServedBy([home, office], 1);
     await eventually(() => lab.sh(server, "curl -fsS --noproxy '*' 127.0.0.1:9090/api/v1/alerts")).toContain(
@@ -150,30 +154,34 @@ describe("with replicas at both sites", () => {
   });
 });
 
-test("none of 10,000 requests fails while the service is scaled, updated and moved", long, async () => {
-  const started = await startOfNginx();
-  await underLoad(
-    "scaling, updating and moving",
-    async () => {
-      await reader.follow("Scale");
-      await expectServedBy([home, office], 1);
-      await reader.follow("Update");
-      await expectServedBy([home, office], 2);
-      await reader.follow("Move");
-      await expectServedBy([office], 2);
-      // With a single replica, no other replica can hide a gap.
-      await compose(office, "up -d --scale web=1 web");
-      await compose(home, "up -d --wait web");
-      await compose(office, "rm -sf web");
-      await expectServedBy([home], 2);
-      await compose(office, "up -d --wait web");
-      await compose(home, "rm -sf web");
-      await expectServedBy([office], 2);
-    },
-    10_000,
-  );
-  expect(await startOfNginx()).toBe(started);
-});
+test(
+  "none of 10,000 requests fails while the service is scaled, updated and moved as the guide shows",
+  long,
+  async () => {
+    const started = await startOfNginx();
+    await underLoad(
+      "scaling, updating and moving",
+      async () => {
+        await reader.follow("Scale");
+        await expectServedBy([home, office], 1);
+        await reader.follow("Update");
+        await expectServedBy([home, office], 2);
+        await reader.follow("Move");
+        await expectServedBy([office], 2);
+        // With a single replica, no other replica can hide a gap.
+        await compose(office, "up -d --scale web=1 web");
+        await compose(home, "up -d --wait web");
+        await compose(office, "rm -sf web");
+        await expectServedBy([home], 2);
+        await compose(office, "up -d --wait web");
+        await compose(home, "rm -sf web");
+        await expectServedBy([office], 2);
+      },
+      10_000,
+    );
+    expect(await startOfNginx()).toBe(started);
+  },
+);
 
 describe("with a single replica", () => {
   testRouterRestarts([server, office]);

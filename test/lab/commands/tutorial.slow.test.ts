@@ -2,18 +2,18 @@
  * docs/guides/tutorial.md as a reader follows it: each block of commands in the order of the text, in a lab of its own, and the output
  * that the text shows. Commands whose result takes a moment are repeated, as a reader would. And the script of docs/guides/lab.md.
  */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { anyStatus, run } from "../../../host/run.ts";
-import { blocksOf } from "../../markdown.ts";
-import { until, weave } from "../support/mesh-lab.ts";
-import { inThisRun, type Meanings, notPrinted } from "../support/shown-output.ts";
+import { weave } from "../support/mesh-lab.ts";
+import { expectStep, inThisRun, type Meanings, stepsOfGuide } from "../support/shown-output.ts";
 
 const lab = `t${process.pid}-tutorial`;
 const folder = mkdtempSync(join(tmpdir(), "weave-tutorial-"));
 const meanings: Meanings = new Map();
+const repeated = { timeout: 60_000, interval: 500 };
 
 /** The reader's `weave`, for a lab with a name of its own. */
 const ours = `#!/bin/sh
@@ -33,30 +33,22 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-const page = (name: string) => readFileSync(new URL(`../../../docs/guides/${name}.md`, import.meta.url), "utf8");
-const text = page("tutorial").replaceAll("wl-weave-", `wl-${lab}-`).replaceAll("lab weave:", `lab ${lab}:`);
-const blocks = blocksOf(text);
-const steps = blocks.flatMap(({ language, text: commands }, at) => {
-  const next = blocks[at + 1];
-  return language === "sh" ? [{ commands, shown: next?.language === "" ? next.text : "" }] : [];
-});
+async function type(commands: string) {
+  const script = inThisRun(commands, meanings).replaceAll("wl-weave-", `wl-${lab}-`);
+  const words = ["-c", `cd ${folder}; PATH=${folder}:$PATH; ${script}`];
+  const { status, stdout, stderr } = await run("sh", words, { acceptStatus: anyStatus, timeoutMs: 60_000 });
+  return { status, stderr, output: stdout.replaceAll(lab, "weave") };
+}
 
-test("every command does what the text says", async () => {
+test("every command does what the guide shows", async () => {
+  const steps = stepsOfGuide("tutorial");
   expect(steps.length).toBeGreaterThan(15);
-  for (const { commands, shown } of steps) {
-    let missing: readonly string[] = [];
-    let printed = "";
-    const isDone = async () => {
-      const words = ["-c", `cd ${folder}; PATH=${folder}:$PATH; ${inThisRun(commands, meanings)}`];
-      const result = await run("sh", words, { acceptStatus: anyStatus, timeoutMs: 60_000 });
-      printed = result.stdout + result.stderr;
-      missing = notPrinted(shown, result.stdout, meanings);
-      return shown === "" ? result.status === 0 : missing.length === 0;
-    };
-    await until(isDone, { what: commands, timeoutMs: 15_000, everyMs: 500 }).catch((cause: unknown) => {
-      throw new Error(`${commands}did not print\n${missing.join("\n")}\nbut\n${printed}`, { cause });
-    });
-    if (commands.includes("weave join")) await expectNoTokenInCommandLines();
+  // The hosts' shares of the range depend on the order in which they ask for addresses.
+  const varying = /\b\d{5,}\b|\d+\.\d%/g;
+  for (const [index, { command, output }] of steps.entries()) {
+    if (output === "") await expect.poll(() => type(command), repeated).toMatchObject({ status: 0 });
+    else await expectStep("tutorial", index, async () => (await type(command)).output, { meanings, varying });
+    if (command.includes("weave join")) await expectNoTokenInCommandLines();
   }
 });
 
@@ -69,10 +61,10 @@ async function expectNoTokenInCommandLines(): Promise<void> {
 }
 
 test("the script for CI ends well, and leaves no lab", { timeout: 90_000 }, async () => {
-  const [script, shown] = blocksOf(page("lab"));
-  const words = ["-c", `cd ${folder}; PATH=${dirname(weave)}:$PATH; ${script?.text}`];
+  const script = stepsOfGuide("lab").find(({ output }) => output !== "");
+  const words = ["-c", `cd ${folder}; PATH=${dirname(weave)}:$PATH; ${script?.command}`];
   const { stdout } = await run("sh", words, { timeoutMs: 80_000 });
-  expect(stdout).toBe(shown?.text);
+  expect(stdout).toBe(script?.output);
   const { stdout: labs } = await run(weave, ["lab", "ls"]);
   expect(scriptsLabs()).toHaveLength(1);
   expect(labs).not.toContain(`ci-${scriptsLabs()[0]}`);

@@ -8,6 +8,7 @@ import { labKill } from "../../../weave-cli/lab/power.ts";
 import { hostNamed, readLab } from "../../../weave-cli/lab/state.ts";
 import { powerOn } from "../../../weave-cli/lab/virtual-host.ts";
 import { type Box, type ContainerLab, containerLab, soon } from "../support/container-lab.ts";
+import { expectShown } from "../support/shown-output.ts";
 import { startTailnet, startWireGuard } from "../support/topologies/vpns.ts";
 
 const fileBytes = 2_000_000;
@@ -164,6 +165,20 @@ describe("over Tailscale", () => {
     for (const name of ["rebooted", "files"]) await expectDownload(name);
     await expectHealthy(lab, "h2", "h3", "h4");
   }, 480_000);
+});
+
+describe("the commands over WireGuard", () => {
+  const lab = containerLab({ hosts: 3, bare: { nats: { h2: "port-restricted", h3: "port-restricted" }, layouts: {} } });
+
+  test("print what the guide shows", async () => {
+    await startWireGuard(lab, ["h2", "h3"], { network: "10.8.0.0/24", mtu: 1_420 });
+    await lab.sh("h2", "weave launch");
+    const invited = await lab.sh("h2", "weave invite 2>&1");
+    await expectShown("vpn", "h2# weave invite", async () => invited);
+    await expectShown("vpn", "h3# weave join", () => lab.sh("h3", `${/weave join \S+/.exec(invited)?.[0]} 2>&1`));
+    await lab.reaches(await lab.attach("h3"), (await lab.attach("h2")).address);
+    await expectShown("vpn", "h3# weave status", () => lab.sh("h3", "weave status"));
+  });
 });
 
 describe.each([

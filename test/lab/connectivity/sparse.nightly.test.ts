@@ -5,6 +5,7 @@
 import { beforeAll, expect, test } from "vitest";
 import type { StatusView } from "../../../api/status.ts";
 import { meshLab, until } from "../support/mesh-lab.ts";
+import { expectShown } from "../support/shown-output.ts";
 import { longestGapMs, startPing, stopPings } from "../support/traffic/ping-stream.ts";
 
 const hosts = ["h1", "h2", "h3", "h4", "h5", "h6"];
@@ -50,13 +51,15 @@ const strangers = (all: ReadonlyMap<string, StatusView>) =>
     [...all.keys()].filter((to) => from < to && !connectedTo(one).includes(to)).map((to) => [from, to] as const),
   );
 
+test("the status reports the limit, as the guide shows", async () => {
+  await settled(hosts);
+  await expectShown("metered", "host# weave status", () => lab.ok("h1", "weave", "status", "connections"));
+});
+
 test("containers of hosts without a connection between them talk directly, and no relay carries it", async () => {
   const all = await settled(hosts);
   const pairs = strangers(all);
   expect(pairs.length).toBe(15 - hosts.length);
-  expect(await lab.ok("h1", "weave", "status", "connections")).toContain(
-    "Sparse: 2 of 5 hosts connected; data travels directly",
-  );
   for (const [from, to] of pairs) await lab.ok(`${from}c1`, "ping", "-c3", "-i0.2", "-W5", lab.address(`${to}c1`));
   // The first ones may have gone by a relay, until the direct path had answered; and so do ARP's broadcasts.
   const before = relayedBy(await settled(hosts));

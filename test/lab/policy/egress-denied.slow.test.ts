@@ -5,6 +5,7 @@ import type { FlowView } from "../../../api/mesh-map.ts";
 import { run } from "../../../host/run.ts";
 import { networkPolicy, selecting, soon } from "../support/container-lab.ts";
 import { egressLab, nameServer, withPrograms } from "../support/policy/egress-lab.ts";
+import { expectShown, type Typist } from "../support/shown-output.ts";
 
 const lab = egressLab();
 const { sh } = lab;
@@ -119,10 +120,10 @@ test("a recorded container without labels works under the suggested list, which 
   const job = (more: string, last = "true") =>
     lab.attempt(
       "h1",
-      `docker run --rm --name build --network weave ${flags} ${search} --dns-option ndots:5 ${more} busybox sh -c "${script} && ${last}"`,
+      `docker run --rm --name recorded --network weave ${flags} ${search} --dns-option ndots:5 ${more} busybox sh -c "${script} && ${last}"`,
     );
   expect((await job("")).status).toBe(0);
-  const list = await sh("h1", "weave egress suggest build");
+  const list = await sh("h1", "weave egress suggest recorded");
   expect(list).toBe("api.example.com:80,db:5432,resolved.example.org");
   const replay = await job(`-l weave.egress=${list}`, curl("other.example.org"));
   expect([replay.stdout, replay.stderr]).toEqual(["hello\nhello\n", expect.stringContaining("other.example.org")]);
@@ -137,4 +138,29 @@ test("a denial by a policy gets the remedy of weave policy explain", async () =>
   await lab.attempt("h1", "docker exec client nc -w 1 shut 80");
   const [remedy = "none"] = await remediesFor("client");
   expect(await lab.says("h1", "weave policy explain client shut:80")).toContain(`. ${remedy}`);
+});
+
+test("the commands print what the guide shows", async () => {
+  const type: Typist = ({ command }) => lab.says("h1", `exec 2>&1; ${command}`);
+  const runOnce = (name: string, more: string, script: string) =>
+    lab.attempt("h1", `docker run --rm --name ${name} ${flags} ${more} busybox sh -c "${script}"`);
+
+  await start("job", "-l 'weave.egress=api.example.com:443,*.example.org'");
+  for (const url of ["files.example.net", "api.example.com:81"]) await fetches("job", url);
+  await expectShown("egress", "host# weave flows", type);
+  await expectShown("egress", "host# weave egress add", type);
+  await expectShown("egress", "host# weave egress rm", type);
+  await expectShown("egress", "host# weave egress ls", type);
+
+  await runOnce(
+    "build",
+    "--network weave",
+    `${curl("mirror.example.org")}; /resolvers/glibc _http._tcp.deb.example.com`,
+  );
+  await expectShown("egress", "host# weave egress suggest build", type);
+  await runOnce("wary", "--network weave -l weave.egress=api.example.com", curl("files.example.org"));
+  await expectShown("egress", "host# weave egress suggest wary", type);
+
+  await runOnce("backup", "--network host -l weave.egress=", "true");
+  await expectShown("egress", "host# weave status", type);
 });

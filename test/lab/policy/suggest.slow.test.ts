@@ -1,16 +1,13 @@
 /** docs/guides/suggest.md for a Compose project on three hosts: suggest, try, apply, and create all containers again. */
-import { readFileSync } from "node:fs";
 import { beforeAll, expect, test } from "vitest";
-import { blocksOf } from "../../markdown.ts";
 import { containerLab, soon } from "../support/container-lab.ts";
-import { notPrinted } from "../support/shown-output.ts";
+import { expectShown } from "../support/shown-output.ts";
 import { machine, siteAddressOf, siteOf } from "../support/topologies/site.ts";
 
 const lab = containerLab({ hosts: 3, containers: 0 });
 const { sh, attempt } = lab;
 const [visitor, api, otherSite] = ["198.51.100.7", "203.0.113.9", "203.0.113.10"];
 const site = siteOf(lab, [visitor, api, otherSite]);
-const guide = blocksOf(readFileSync(new URL("../../../docs/guides/suggest.md", import.meta.url), "utf8"));
 
 const hostOf = { web: "h1", app: "h2", db: "h3", idle: "h3" } as const;
 type Service = keyof typeof hostOf;
@@ -68,17 +65,9 @@ async function visits(port: number): Promise<boolean> {
   return (await attempt("h1", `nsenter --net=${site.netns()} ${curl}`)).status === 0;
 }
 
-/** The lines of the guide's block with this text that the output lacks. Times vary. Docker's release decides on the separator in names, and on whether DNS queries are flows. */
-function missingFrom(output: string, text: string): readonly string[] {
-  const comparable = (lines: string) =>
-    lines
-      .replaceAll(/\b\d+(ms|[smhd])( \d+[smh])?\b/g, "TIME")
-      .replace(/ of \d+ /, " of N ")
-      .replaceAll(/shop_(\w+)_1/g, "shop-$1-1");
-  const block = guide.find((candidate) => candidate.text.includes(text))?.text ?? expect.fail(`no block has ${text}`);
-  const shown = block.split("\n").filter((line) => !/^h1# | watched for /.test(line));
-  return notPrinted(comparable(shown.join("\n")), comparable(output), new Map());
-}
+/** Docker's release decides on the separator in names, and on whether DNS queries are flows. */
+const asInGuide = (output: string) => output.replaceAll(/shop_(\w+)_1/g, "shop-$1-1");
+const varying = /(?<= of )\d+/g;
 
 beforeAll(async () => {
   await lab.file("shop/compose.yaml", composeFile);
@@ -100,12 +89,13 @@ test("the suggestion and the dry run print what the guide shows", async () => {
   // Neither a ping nor an attempt at a closed port may open anything.
   await sh("h1", `docker exec ${containerOf("web")} sh -c 'ping -c1 -W20 db; ! wget -qO- db:22'`);
   const suggested = async () => sh("h1", inFolder("weave policy suggest shop >shop.yaml; cat shop.yaml"));
-  await soon(async () => missingFrom(await suggested(), "suggested-app")).toEqual([]);
+  await expectShown("suggest", "h1# cat shop.yaml", async () => asInGuide(await suggested()), { timeoutMs: 60_000 });
   for (const host of hosts) expect(await suggested()).toMatch(new RegExp(`^# .*${host}.* watched for \\d`, "m"));
 
   expect(await lab.says("h1", inFolder("weave apply --dry-run -f shop.yaml"))).toMatch(/would deny 1 of.* icmp /s);
   const tried = await attempt("h1", inFolder("sed s/5432/5433/ shop.yaml | weave apply --dry-run -f -"));
-  expect([tried.status, missingFrom(tried.stdout, "DENIED BY")]).toEqual([1, []]);
+  expect(tried.status).toBe(1);
+  await expectShown("suggest", "h1# weave", async () => asInGuide(tried.stdout), { varying });
   expect((await lab.client("h1").call("GET /v1/policy")).policies).toEqual([]);
 });
 

@@ -2,16 +2,16 @@
  * A reader of a guide, who has a directory for the guide's files on each host.
  *
  * In the guide, `host# command` is a command to type, and it continues on the next line after `&&` or `\`. It must succeed,
- * unless it ends with `# fails`. The lines below a command are its output. A command with output only looks, except for
- * `weave apply`, so the reader repeats it until the output is right.
+ * unless it ends with `# fails`. The lines below a command are its output. The reader repeats a command that changes nothing
+ * until its output is right.
  */
 import { readFileSync } from "node:fs";
 import { cp } from "node:fs/promises";
-import { join } from "node:path";
-import { expect, vi } from "vitest";
+import { basename, join } from "node:path";
+import { expect } from "vitest";
 import { blocksOf } from "../../../markdown.ts";
 import type { ContainerLab } from "../../support/container-lab.ts";
-import { type Meanings, notPrinted } from "../../support/shown-output.ts";
+import { expectStep, type Meanings, stepsOfGuide } from "../../support/shown-output.ts";
 
 export interface ReaderOptions {
   /** The guide's path without `.md`. A directory with this path has the guide's files, if they are not in its text. */
@@ -59,23 +59,25 @@ export class Reader {
   /** Types the commands of a section, and checks their output. */
   async follow(heading: string): Promise<void> {
     const { guide, hostOfPrompt } = this.#options;
-    const steps = blocksIn(guide, heading, "").flatMap((block) => block.split(/^(?=\w+# )/m));
-    for (const step of steps) {
-      const [, prompt = "", command = "", shown = ""] = /^(\w+)# +((?:.*(?:&&|\\)\n)*.*)\n([\s\S]*)/.exec(step) ?? [];
-      const host = hostOfPrompt[prompt] ?? expect.fail(`unknown prompt in: ${step}`);
-      const take = () => this.#take(host, command, shown);
-      if (shown.trim() === "" || command.startsWith("weave apply")) await take();
-      else await vi.waitFor(take, { timeout: 90_000, interval: 1_000 });
+    const page = basename(guide);
+    const steps = [...stepsOfGuide(page).entries()].filter(([, step]) => step.heading === heading);
+    expect(steps, `the commands in the section "${heading}"`).not.toEqual([]);
+    for (const [index, { host: prompt, command, output }] of steps) {
+      const host = hostOfPrompt[prompt] ?? expect.fail(`unknown prompt of: ${command}`);
+      const options = { meanings: this.#meanings, timeoutMs: 90_000 };
+      let result = { isExpected: false, output: "" };
+      const take = async () => {
+        result = await this.#take(host, command);
+        return result.output;
+      };
+      await (output === "" ? take() : expectStep(page, index, take, options));
+      expect(result.isExpected, `the exit status of ${command}\n${result.output}`).toBe(true);
     }
   }
 
-  async #take(host: string, command: string, shown: string): Promise<void> {
+  async #take(host: string, command: string) {
     const { status, stdout, stderr } = await this.#lab.attempt(host, this.#inDirectory(host, command));
-    const seen = `${command}\n${stdout}${stderr}`;
-    expect(status === 0, `${seen}exit status ${status}`).toBe(!command.endsWith("# fails"));
-    // A failed attempt must not leave its addresses behind as the meanings of those in the guide.
-    expect(notPrinted(shown, stdout + stderr, new Map(this.#meanings)), seen).toEqual([]);
-    notPrinted(shown, stdout + stderr, this.#meanings);
+    return { isExpected: (status !== 0) === command.endsWith("# fails"), output: stdout + stderr };
   }
 
   #inDirectory(host: string, script: string): string {
