@@ -5,6 +5,8 @@
 import { type ErrorKinds, type Facts, WeaveError } from "../base/error.ts";
 
 export const cliErrors = {
+  /** The command line has an unknown command or flag, or the wrong arguments. */
+  COMMAND_LINE_INVALID: "usage",
   /** The router ended before it was ready, and gave no reason. Facts: log. */
   LAUNCH_FAILED: "failed",
   /** The router is not ready in time. Facts: log, seconds. */

@@ -1,6 +1,7 @@
 /** `node weave-cli/generate-reference.ts` writes `docs/reference/commands.md`, which has the help of every command. */
 import { writeFileSync } from "node:fs";
 import { Command } from "commander";
+import { subcommandsOf } from "./commands/command.ts";
 import { addCommandsFor } from "./commands/tables.ts";
 import { exitStatuses } from "./exit-code.ts";
 import { addLab } from "./lab-command/lab.ts";
@@ -35,12 +36,6 @@ export async function commandReference(): Promise<string> {
     ...statuses,
     "",
   ].join("\n");
-}
-
-/** Leaves out `help`, and the hidden commands that only weave itself calls. */
-function subcommandsOf(parent: Command): readonly Command[] {
-  const visible = parent.createHelp().visibleCommands(parent);
-  return visible.filter((command) => command.name() !== "help");
 }
 
 /** Returns one section for the command, and one for each command below it. */

@@ -4,8 +4,10 @@
  */
 import { Command, CommanderError, Help, Option } from "commander";
 import { replaceRange } from "../base/lists.ts";
-import { guessedCommands, weaveNetCommands } from "./commands/names.ts";
+import { subcommandsOf } from "./commands/command.ts";
+import { weaveNetCommands } from "./commands/names.ts";
 import { addCommandsFor, everydayCommands } from "./commands/tables.ts";
+import { cliError } from "./error.ts";
 import { exitStatuses, exitStatusText } from "./exit-code.ts";
 import { note, reportError } from "./output.ts";
 
@@ -18,33 +20,66 @@ const firstSteps = `Connect two containers, encrypted and by name:
   host2# docker run --rm --network weave busybox wget -qO- web
 `;
 
-const program = new Command("weave")
-  .usage("COMMAND")
-  .summary("Connect containers on many hosts")
-  .description("An encrypted network for containers on many hosts, without a central server.")
-  .configureHelp({ showGlobalOptions: false, subcommandTerm: (command) => command.name() })
-  .helpCommand(false)
-  .enablePositionalOptions()
-  .exitOverride()
-  .addHelpText("before", firstSteps)
-  .addHelpText(
-    "after",
-    "\nweave COMMAND --help has details and examples. weave --help-all lists more commands, and the exit statuses.",
-  );
+/** The grammar in brief, at the end of `weave --help`. CONTRIBUTING.md has all of its rules. */
+const grammar = `
+Commands that manage things take a verb: ls, show, add or rm. To grant a host a
+permission or take it back, use approve or revoke, followed by the host:
+  weave route add 192.168.5.0/24
+  weave route approve office 192.168.5.0/24
+  weave publish add web 8080:80
+
+Run weave COMMAND --help for details and examples, or weave --help-all for a
+summary of every command and the exit statuses.`;
 
 /** The commands that need the subcommands of `weave lab`. The lab's code is loaded only for these commands. */
 const needLab = ["lab", "man", "complete-words"];
 
+/** Builds as much of the command tree as a command line that starts with `first` needs. */
+async function buildProgram(first: string): Promise<Command> {
+  const program = new Command("weave")
+    .usage("COMMAND")
+    .summary("Connect containers on many hosts")
+    .description("An encrypted network for containers on many hosts, without a central server.")
+    .configureHelp({ showGlobalOptions: false, subcommandTerm: (command) => command.name() })
+    // `run` reports the parser's errors, with more help than commander gives.
+    .configureOutput({ outputError: () => {} })
+    .helpCommand(false)
+    .enablePositionalOptions()
+    .exitOverride()
+    .addHelpText("before", firstSteps);
+  await addCommandsFor(first, program);
+  program.commandsGroup("Try weave:");
+  if (needLab.includes(first)) {
+    const { addLab } = await import("./lab-command/lab.ts");
+    const { prepareLabCommand } = await import("./lab-command/prepare.ts");
+    addLab(program).hook("preAction", prepareLabCommand);
+  } else program.command("lab").summary("Run a mesh of virtual hosts on this machine");
+  return program.addOption(new Option("-V, --version", "the same as weave version").hideHelp());
+}
+
 /**
- * Limits the help to the everyday commands. The other commands are not marked as hidden in commander, so the manual,
- * completion and "Did you mean" still know them.
+ * Describes only the everyday commands in the help, and merely names the others. Those are not marked as hidden in
+ * commander, so the manual, completion and "Did you mean" still know them.
  */
-function listOnlyEverydayCommands(): void {
-  program.configureHelp({
-    ...program.configureHelp(),
-    visibleCommands: (parent) =>
-      new Help().visibleCommands(parent).filter((command) => everydayCommands.has(command.name())),
-  });
+function abridgeHelp(program: Command): void {
+  const { everyday = [], other = [] } = Object.groupBy(subcommandsOf(program), (command) =>
+    everydayCommands.has(command.name()) ? "everyday" : "other",
+  );
+  const others = `Other commands: ${other.map((command) => command.name()).join(", ")}`;
+  program
+    .configureHelp({ ...program.configureHelp(), visibleCommands: () => everyday })
+    .addHelpText("after", `\n${new Help().boxWrap(others, 80)}\n${grammar}`);
+}
+
+/** Reports a command line that the parser has rejected, and returns the exit status. */
+async function reportUsageError(words: readonly string[], { message }: CommanderError): Promise<number> {
+  const { explainUsageError } = await import("./commands/usage-error.ts");
+  // The command that the user meant may be in a table that is not loaded yet.
+  const program = await buildProgram(words[0] === "lab" ? "lab" : "");
+  const error = cliError("COMMAND_LINE_INVALID", explainUsageError(program, words, message.replace(/^error: /, "")));
+  if (words.includes("--json")) return reportError(error, true);
+  note(`weave: ${error.message}`);
+  return exitStatuses.usage.status;
 }
 
 async function run(): Promise<number> {
@@ -54,19 +89,10 @@ async function run(): Promise<number> {
   const [first = ""] = words;
   const renamed = weaveNetCommands.get(first);
   if (renamed !== undefined) replaceRange(words, 0, 1, renamed);
-  await addCommandsFor(first, program);
-  program.commandsGroup("Try weave:");
-  if (needLab.includes(first)) {
-    const { addLab } = await import("./lab-command/lab.ts");
-    const { prepareLabCommand } = await import("./lab-command/prepare.ts");
-    addLab(program).hook("preAction", prepareLabCommand);
-  } else program.command("lab").summary("Run a mesh of virtual hosts on this machine");
-  program.addOption(new Option("-V, --version", "the same as weave version").hideHelp());
-  if (["", "-h", "--help"].includes(first)) listOnlyEverydayCommands();
+  const program = await buildProgram(first);
+  if (["", "-h", "--help"].includes(first)) abridgeHelp(program);
   try {
     if (first === "--help-all") program.addHelpText("after", exitStatusText()).help();
-    if (guessedCommands.has(first))
-      program.error(`error: unknown command '${first}'. Use ${guessedCommands.get(first)}`);
     if (words.length === 0) {
       program.outputHelp();
       return exitStatuses.usage.status;
@@ -74,8 +100,10 @@ async function run(): Promise<number> {
     await program.parseAsync(words, { from: "user" });
     return Number(process.exitCode ?? 0);
   } catch (error) {
-    if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : exitStatuses.usage.status;
-    return reportError(error, words.includes("--json"));
+    if (!(error instanceof CommanderError)) return reportError(error, words.includes("--json"));
+    if (error.exitCode === 0) return 0;
+    // For a noun without a verb, commander has already printed the help.
+    return error.code === "commander.help" ? exitStatuses.usage.status : reportUsageError(words, error);
   }
 }
 

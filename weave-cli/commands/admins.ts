@@ -1,11 +1,11 @@
 /** `weave admin ...`. */
 
 import type { Command } from "commander";
-import { command, lazily } from "./command.ts";
+import { command, lazily, noun } from "./command.ts";
 import { withWaitOptions } from "./wait-options.ts";
 
 export function addCommands(program: Command): void {
-  const admin = command(program, {
+  const admin = noun(program, {
     usage: "admin",
     summary: "Manage the mesh's admins and its recovery phrase",
     details:
@@ -15,7 +15,7 @@ export function addCommands(program: Command): void {
       ["admin rm host1", "take over from the admin host1"],
       ["admin rotate", "replace a lost or stolen recovery phrase"],
     ],
-  }).enablePositionalOptions();
+  });
 
   command(admin, {
     usage: "ls",

@@ -1,11 +1,11 @@
 /** `weave cluster ...`. */
 
 import { type Command, Option } from "commander";
-import { command, lazily } from "./command.ts";
+import { command, lazily, noun } from "./command.ts";
 import { withWaitOptions } from "./wait-options.ts";
 
 export function addCommands(program: Command): void {
-  const cluster = command(program, {
+  const cluster = noun(program, {
     usage: "cluster",
     summary: "Make hosts of the mesh nodes of a Kubernetes cluster",
     details:
@@ -14,7 +14,7 @@ export function addCommands(program: Command): void {
       ["cluster k3s 203.0.113.1", "before you install the k3s server on this host"],
       ["cluster join k3s", "before you install a k3s agent on this host"],
     ],
-  }).enablePositionalOptions();
+  });
 
   withWaitOptions(
     command(cluster, {

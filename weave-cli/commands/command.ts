@@ -1,6 +1,7 @@
 /** Defines a command together with its texts for `weave --help`, `weave COMMAND --help` and the manual. */
-import { type Command, Option } from "commander";
+import { type Command, Help, Option } from "commander";
 import { maxOf } from "../../base/lists.ts";
+import { spellings } from "./names.ts";
 
 export interface CommandText {
   readonly usage: string;
@@ -14,13 +15,6 @@ export interface CommandText {
   readonly terms?: { readonly title: string; readonly entries: readonly (readonly [string, string])[] };
 }
 
-/** Aliases of commands, because users of Docker, kubectl and Tailscale are used to different verbs. */
-const spellings: Readonly<Record<string, readonly string[]>> = {
-  ls: ["list"],
-  rm: ["remove", "delete"],
-  trace: ["ping"],
-};
-
 const texts = new WeakMap<Command, CommandText>();
 
 /** Returns the help texts of a command, or undefined if the function `command` did not create it. */
@@ -28,8 +22,32 @@ export function textOf(made: Command): CommandText | undefined {
   return texts.get(made);
 }
 
-/** Adds a subcommand to `parent`, with its help texts, its aliases and the flag `--json`. */
+/** Adds a runnable command to `parent`, with its help texts, its aliases and the flag `--json`. */
 export function command(parent: Command, text: CommandText): Command {
+  return addWithHelp(parent, text).option("--json", "print JSON");
+}
+
+/** Adds a command that only groups its subcommands, such as `weave route`. */
+export function noun(parent: Command, text: CommandText): Command {
+  return addWithHelp(parent, text).usage("COMMAND").enablePositionalOptions();
+}
+
+/** Returns the words that call a command, without `weave`: for example `route add`. */
+export function fullName(made: Command): string {
+  return made.parent === null ? "" : `${fullName(made.parent)} ${made.name()}`.trim();
+}
+
+/** Returns the subcommands of `parent`, without the hidden ones that only weave itself calls. */
+export function subcommandsOf(parent: Command): readonly Command[] {
+  return new Help().visibleCommands(parent).filter((child) => child.name() !== "help");
+}
+
+/** Returns a command's arguments as the help shows them: for example `HOST [NETWORKS...]`. */
+export function argumentsText(made: Command): string {
+  return made.usage().replace(/\[options\] ?/, "");
+}
+
+function addWithHelp(parent: Command, text: CommandText): Command {
   const { usage, summary, details, examples, terms } = text;
   const made = parent
     .command(usage)
@@ -37,9 +55,10 @@ export function command(parent: Command, text: CommandText): Command {
     .description(details === undefined ? `${summary}.` : `${summary}.\n\n${details}`)
     .exitOverride()
     .helpCommand(false)
-    .configureHelp({ subcommandTerm: (child) => `${child.name()} ${child.usage().replace(/\[options\] ?/, "")}` })
-    .option("--json", "print JSON")
+    .configureHelp({ subcommandTerm: (child) => `${child.name()} ${argumentsText(child)}` })
     .addHelpText("after", `${termsText(terms)}${examplesText(examples)}`);
+  const [, ...placeholders] = usage.toUpperCase().replace(/[<>]/g, "").split(" ");
+  made.usage(["[options]", ...placeholders].join(" "));
   made.aliases(spellings[made.name()] ?? []);
   texts.set(made, text);
   return made;

@@ -1,9 +1,9 @@
 /** `weave discovery ...`. */
 import type { Command } from "commander";
-import { command, lazily } from "./command.ts";
+import { command, lazily, noun } from "./command.ts";
 
 export function addCommands(program: Command): void {
-  const discovery = command(program, {
+  const discovery = noun(program, {
     usage: "discovery",
     summary: "Let a proxy or monitor see containers on all hosts",
     details:
@@ -13,7 +13,7 @@ export function addCommands(program: Command): void {
       ["discovery approve home shop", "list the containers of the host home too"],
       ["discovery show shop", ""],
     ],
-  }).enablePositionalOptions();
+  });
 
   command(discovery, {
     usage: "add <network>",

@@ -1,11 +1,11 @@
 /** Commands for the mesh's DNS. */
 
 import type { Command } from "commander";
-import { command, lazily, repeated } from "./command.ts";
+import { command, lazily, noun, repeated } from "./command.ts";
 import { withWaitOptions } from "./wait-options.ts";
 
 export function addCommands(program: Command): void {
-  const dns = command(program, {
+  const dns = noun(program, {
     usage: "dns",
     summary: "Manage the names of the mesh",
     details: "Containers get their names automatically. Use these commands for further names.",
@@ -13,7 +13,7 @@ export function addCommands(program: Command): void {
       ["dns ls", ""],
       ["dns add www web", ""],
     ],
-  }).enablePositionalOptions();
+  });
 
   command(dns, {
     usage: "ls",

@@ -1,6 +1,6 @@
 /** `weave egress ...`. */
 import type { Command } from "commander";
-import { command, lazily } from "./command.ts";
+import { command, lazily, noun } from "./command.ts";
 import { withWaitOptions } from "./wait-options.ts";
 
 const entries = {
@@ -18,7 +18,7 @@ const entries = {
 
 export function addCommands(program: Command): void {
   program.commandsGroup("Networks, names and rules:");
-  const egress = command(program, {
+  const egress = noun(program, {
     usage: "egress",
     summary: "Show and edit the destinations that containers may reach",
     details:
@@ -27,7 +27,7 @@ export function addCommands(program: Command): void {
       ["egress ls", ""],
       ["egress add agent pypi.org:443", ""],
     ],
-  }).enablePositionalOptions();
+  });
 
   command(egress, {
     usage: "ls [container]",

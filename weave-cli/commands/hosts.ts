@@ -1,11 +1,11 @@
 /** `weave host ...`. */
 
 import type { Command } from "commander";
-import { allowOutdatedOption, checkingConfinement, command, lazily } from "./command.ts";
+import { allowOutdatedOption, checkingConfinement, command, lazily, noun } from "./command.ts";
 import { withWaitOptions } from "./wait-options.ts";
 
 export function addCommands(program: Command): void {
-  const host = command(program, {
+  const host = noun(program, {
     usage: "host",
     summary: "List and manage the hosts of the mesh",
     details: "To add a host, use weave invite.",
@@ -13,7 +13,7 @@ export function addCommands(program: Command): void {
       ["host ls", ""],
       ["host rm host3", ""],
     ],
-  }).enablePositionalOptions();
+  });
 
   command(host, {
     usage: "ls",

@@ -3,19 +3,19 @@
 import { type Command, Option } from "commander";
 import { defaultCniFolders } from "../../api/defaults.ts";
 import { printLines } from "../output.ts";
-import { command, lazily } from "./command.ts";
+import { command, lazily, noun } from "./command.ts";
 import { durationOption } from "./duration-option.ts";
 
 export function addCommands(program: Command): void {
   program.commandsGroup("Installation:");
-  const cni = command(program, {
+  const cni = noun(program, {
     usage: "cni",
     summary: "Manage the CNI plugins for containerd, CRI-O and podman 4",
     examples: [
       ["cni install", ""],
       ["cni uninstall", ""],
     ],
-  }).enablePositionalOptions();
+  });
 
   withCniDirectories(
     command(cni, {

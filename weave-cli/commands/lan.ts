@@ -1,9 +1,9 @@
 /** Commands that connect a LAN to the mesh. */
 import type { Command } from "commander";
-import { checkingConfinement, command, lazily } from "./command.ts";
+import { checkingConfinement, command, lazily, noun } from "./command.ts";
 
 export function addCommands(program: Command): void {
-  const lan = command(program, {
+  const lan = noun(program, {
     usage: "lan",
     summary: "Join the Ethernets of several sites",
     details: "This needs a spare Ethernet port. To reach the addresses of a LAN without one, use weave route.",
@@ -11,7 +11,7 @@ export function addCommands(program: Command): void {
       ["lan add eth1", ""],
       ["lan ls", ""],
     ],
-  }).enablePositionalOptions();
+  });
 
   command(lan, {
     usage: "ls",

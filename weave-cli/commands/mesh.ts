@@ -66,7 +66,7 @@ export function addCommands(program: Command): void {
       `number of hosts that the token admits (default: ${defaultInvitation.uses}; for a cluster ${usesMax})`,
     )
     .option(
-      "--network <NAME>",
+      "--network <NETWORK>",
       "confine the hosts to this network; the default network is named weave; repeatable",
       repeated,
     )

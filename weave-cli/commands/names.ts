@@ -8,9 +8,58 @@ export const weaveNetCommands: ReadonlyMap<string, readonly string[]> = new Map(
   ["dns-lookup", ["dns", "lookup"]],
 ]);
 
-/** The command to suggest for a word that users often guess. A suggestion by similar spelling would mislead here. */
-export const guessedCommands: ReadonlyMap<string, string> = new Map([
-  ...["peers", "hosts", "nodes", "members"].map((word) => [word, "weave status, or weave host ls"] as const),
-  ["up", "weave launch"],
-  ["down", "weave stop"],
-]);
+/** Aliases by command name: the verbs of Docker, kubectl and Tailscale for the same job. */
+export const spellings: Readonly<Record<string, readonly string[]>> = {
+  ls: ["list"],
+  show: ["inspect", "describe"],
+  add: ["create"],
+  rm: ["remove", "delete"],
+  reset: ["leave"],
+  trace: ["ping"],
+};
+
+/**
+ * Lists the commands to suggest, and then the wrong guesses that should lead to them. A guess is a singular word, or a
+ * noun with one of our verbs. Guesses that differ from a command only in spelling or word order need no entry.
+ */
+const guesses: readonly (readonly [commands: string, guesses: string])[] = [
+  ["launch", "up, start, init, run"],
+  ["stop", "down, shutdown"],
+  ["restart", "reload"],
+  ["reset", "uninstall, logout, host leave"],
+  ["invite, join", "token, login, enroll, invite add, host add, host invite, host join"],
+  ["invite ls", "invitation, invite show"],
+  ["invite rm", "cancel, invite revoke"],
+  ["forget, detach", "disconnect"],
+  ["set, unset", "config, configure, option, setting"],
+  ["status, host ls", "peer, node, member, info, host show"],
+  ["host rm", "eject, kick, evict, ban, host revoke"],
+  ["host readmit", "host restore"],
+  ["host trust", "host approve, host accept"],
+  ["host confine", "restrict, limit, isolate"],
+  ["admin add", "promote, recover, recovery"],
+  ["admin rm", "demote, dismiss"],
+  ["ps", "container, ip"],
+  ["attach", "network connect, network attach"],
+  ["detach", "network disconnect, network detach"],
+  ["hide", "unexpose"],
+  ["publish add", "port, forward"],
+  ["publish rm", "unpublish"],
+  ["route add", "advertise, gateway"],
+  ["dns lookup", "resolve, dig, query"],
+  ["egress add", "allow, allowlist"],
+  ["apply", "import, policy add, policy apply"],
+  ["policy suggest", "generate, learn"],
+  ["policy explain, trace", "check, test"],
+  ["export", "backup, dump"],
+  ["diff", "plan"],
+  ["doctor", "netcheck, diagnose, health"],
+  ["flows", "connection, traffic"],
+  ["capture", "tcpdump"],
+  ["report", "bugreport"],
+];
+
+/** Maps a wrong guess to the commands that the user probably meant. */
+export const guessedCommands: ReadonlyMap<string, readonly string[]> = new Map(
+  guesses.flatMap(([commands, words]) => words.split(", ").map((word) => [word, commands.split(", ")] as const)),
+);

@@ -1,10 +1,10 @@
 /** `weave network ...`. */
 import type { Command } from "commander";
-import { command, lazily } from "./command.ts";
+import { command, lazily, noun } from "./command.ts";
 
 export function addCommands(program: Command): void {
   program.commandsGroup("Networks, names and rules:");
-  const network = command(program, {
+  const network = noun(program, {
     usage: "network",
     summary: "Manage separate networks",
     details: "Containers of different networks do not hear or reach each other. The default network is weave.",
@@ -12,7 +12,7 @@ export function addCommands(program: Command): void {
       ["network add db", ""],
       ["attach --network db postgres", ""],
     ],
-  }).enablePositionalOptions();
+  });
 
   command(network, {
     usage: "add <network>",

@@ -1,12 +1,12 @@
 /** `weave policy ...`. */
 
 import { type Command, Option } from "commander";
-import { command, lazily } from "./command.ts";
+import { command, lazily, noun } from "./command.ts";
 import { dryRunOption, fileOption } from "./plan-options.ts";
 import { withWaitOptions } from "./wait-options.ts";
 
 export function addCommands(program: Command): void {
-  const policy = command(program, {
+  const policy = noun(program, {
     usage: "policy",
     summary: "Restrict which containers may connect",
     details:
@@ -17,7 +17,7 @@ export function addCommands(program: Command): void {
       ["policy ls", ""],
       ["policy explain shop/web shop/db:5432", "check a connection"],
     ],
-  }).enablePositionalOptions();
+  });
 
   command(policy, {
     usage: "suggest [namespace]",

@@ -1,17 +1,17 @@
 /** `weave publish ...`. */
 
 import type { Command } from "commander";
-import { command, lazily } from "./command.ts";
+import { command, lazily, noun } from "./command.ts";
 import { withWaitOptions } from "./wait-options.ts";
 
 const network = ["--network <NETWORK>", "the container's network (default: weave)"] as const;
 
 export function addCommands(program: Command): void {
-  const publish = command(program, {
+  const publish = noun(program, {
     usage: "publish",
     summary: "Forward ports of this host to a container on any host",
     examples: [["publish add mail 25", "on the host with the public address"]],
-  }).enablePositionalOptions();
+  });
 
   command(publish, {
     usage: "add <container> <port>",

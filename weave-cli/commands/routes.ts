@@ -1,11 +1,11 @@
 /** `weave route ...`. */
 
 import type { Command } from "commander";
-import { checkingConfinement, command, lazily, repeated } from "./command.ts";
+import { checkingConfinement, command, lazily, noun, repeated } from "./command.ts";
 import { withWaitOptions } from "./wait-options.ts";
 
 export function addCommands(program: Command): void {
-  const route = command(program, {
+  const route = noun(program, {
     usage: "route",
     summary: "Reach networks behind other hosts",
     details:
@@ -14,7 +14,7 @@ export function addCommands(program: Command): void {
       ["route add 192.168.5.0/24", "on a host in that network"],
       ["route ls", ""],
     ],
-  }).enablePositionalOptions();
+  });
 
   command(route, {
     usage: "add <cidr>",

@@ -1,10 +1,10 @@
 /** `weave service ...`. */
 import type { Command } from "commander";
-import { command, lazily } from "./command.ts";
+import { command, lazily, noun } from "./command.ts";
 
 export function addCommands(program: Command): void {
   program.commandsGroup("Networks, names and rules:");
-  const service = command(program, {
+  const service = noun(program, {
     usage: "service",
     summary: "Show services and their replicas",
     details:
@@ -13,7 +13,7 @@ export function addCommands(program: Command): void {
       ["service ls", ""],
       ["service show web", ""],
     ],
-  }).enablePositionalOptions();
+  });
 
   command(service, {
     usage: "ls",

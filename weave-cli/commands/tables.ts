@@ -10,13 +10,13 @@ interface Table {
 /** All tables of commands, in the order in which the help lists them. */
 const tables: readonly Table[] = [
   {
-    everyday: ["launch", "join", "invite", "connect", "set", "stop", "reset"],
+    everyday: ["launch", "join", "invite", "set", "restart", "stop", "reset"],
     load: () => import("./mesh.ts"),
   },
   { everyday: ["host"], load: () => import("./hosts.ts") },
-  { everyday: [], load: () => import("./admins.ts") },
+  { everyday: ["admin"], load: () => import("./admins.ts") },
   { everyday: [], load: () => import("./cluster.ts") },
-  { everyday: ["ps", "attach", "expose"], load: () => import("./containers.ts") },
+  { everyday: ["ps", "expose"], load: () => import("./containers.ts") },
   { everyday: ["network"], load: () => import("./networks.ts") },
   { everyday: ["route"], load: () => import("./routes.ts") },
   { everyday: ["publish"], load: () => import("./publish.ts") },
@@ -25,9 +25,9 @@ const tables: readonly Table[] = [
   { everyday: ["dns"], load: () => import("./dns.ts") },
   { everyday: ["service"], load: () => import("./services.ts") },
   { everyday: ["policy"], load: () => import("./policy.ts") },
-  { everyday: [], load: () => import("./egress.ts") },
+  { everyday: ["egress"], load: () => import("./egress.ts") },
   { everyday: ["apply"], load: () => import("./mesh-file.ts") },
-  { everyday: ["status", "doctor", "trace", "flows", "map", "logs"], load: () => import("./diagnosis.ts") },
+  { everyday: ["status", "doctor", "trace", "flows", "logs"], load: () => import("./diagnosis.ts") },
   { everyday: [], load: () => import("./installation.ts") },
 ];
 

@@ -32,7 +32,7 @@ test("other spellings and Weave Net's names lead to the command", async () => {
   const usage = async (...words: readonly string[]) => (await run(weave, [...words, "--help"])).stdout;
   expect(await usage("network", "delete")).toContain("Usage: weave network rm");
   expect(await usage("rmpeer")).toContain("Usage: weave host rm");
-  await expect(run(weave, ["peers"])).rejects.toThrow("Use weave status");
+  await expect(run(weave, ["peers"])).rejects.toThrow(/Did you mean:\s+weave status/);
 });
 
 test("bash completes by asking the command", async () => {

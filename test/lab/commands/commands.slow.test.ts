@@ -102,11 +102,11 @@ describe("help", async () => {
     expect(linesIn(readme.slice(readme.indexOf("## On real hosts")))).toEqual(first);
   });
 
-  test.for(commands)("weave %s --help shows an example and --json", async (name) => {
+  test.for(commands)("weave %s --help shows an example, and --json or subcommands", async (name) => {
     const help = (await run(weave, [name, "--help"])).stdout;
     expect(help).toMatch(new RegExp(`^Usage: weave ${name}`));
     expect(help).toMatch(new RegExp(`Examples:\\n {2}weave ${name}`));
-    expect(help).toContain("--json");
+    expect(help).toMatch(/--json|^Commands:/m);
     if (name !== "launch") return;
     expect(help.match(/^ {2}--(?!json|help)/gm)).toHaveLength(6);
     const all = (await run(weave, [name, "--help-all"])).stdout;
