@@ -46,7 +46,7 @@ const AddressExplainView = v.object({
     v.nullable(v.object({ id: v.string(), interface: v.string() })),
     "The container of this host that has the address.",
   ),
-  saidUsedBy: about(v.array(v.object(host)), "Hosts that report a container with the address."),
+  reportedUsedBy: about(v.array(v.object(host)), "Hosts that report a container with the address."),
   claims: about(v.array(ClaimView), "The hosts that claim to own the address. If several do, no host allocates it."),
 });
 

@@ -50,7 +50,7 @@ export const NamesView = v.object({
         v.object({ id: v.string(), name: v.string() }),
         "The host that published it, or the route's gateway.",
       ),
-      away: about(
+      offline: about(
         v.boolean(),
         "That host is not reachable. Its addresses are only used if no other host has the name.",
       ),

@@ -6833,7 +6833,7 @@ components:
                       required: [id, interface]
                     - {type: "null"}
                   description: The container of this host that has the address.
-                saidUsedBy:
+                reportedUsedBy:
                   type: array
                   items:
                     type: object
@@ -6852,7 +6852,7 @@ components:
                       origin: {type: string, description: "How the host got the range, as a sentence."}
                     required: [id, name, self, range, origin]
                   description: The hosts that claim to own the address. If several do, no host allocates it.
-              required: [address, inRange, state, container, saidUsedBy, claims]
+              required: [address, inRange, state, container, reportedUsedBy, claims]
             - {type: "null"}
         peer:
           anyOf:
@@ -8059,13 +8059,13 @@ components:
                 properties: {id: {type: string}, name: {type: string}}
                 required: [id, name]
                 description: The host that published it, or the route's gateway.
-              away:
+              offline:
                 type: boolean
                 description: That host is not reachable. Its addresses are only used if no other host has the name.
               overridden:
                 type: boolean
                 description: The record is ignored, because the name belongs to another owner.
-            required: [name, addresses, services, owner, host, away]
+            required: [name, addresses, services, owner, host, offline]
         approvals:
           type: array
           items:

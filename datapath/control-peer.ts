@@ -19,7 +19,7 @@ const idleAfterMs = 5 * 60_000;
  * The time without traffic after which a direct path counts as idle: the value in native/liveness/liveness.h, plus the delay
  * of the datapath process's report.
  */
-const restingAfterMs = 62_000;
+const pathIdleAfterMs = 62_000;
 
 /**
  * How long a peer may be silent before a new session is tried, if the peer has traffic or needs a permanent session.
@@ -106,7 +106,7 @@ export class ControlPeer {
   }
 
   get isHandshaking(): boolean {
-    return this.#handshake?.underWay ?? false;
+    return this.#handshake?.inProgress ?? false;
   }
 
   /** True if the peer has no session, needs none, and its datapath process was never heard from. It has no timers. */
@@ -129,8 +129,8 @@ export class ControlPeer {
   }
 
   /** Whether the direct path has had no traffic for so long that the datapath process considers it idle. */
-  isResting(now: Millis): boolean {
-    return now - this.trafficAt > restingAfterMs;
+  isPathIdle(now: Millis): boolean {
+    return now - this.trafficAt > pathIdleAfterMs;
   }
 
   /** Returns when the peer's sessions are closed for lack of traffic, or `never` if they are permanent. */
@@ -148,7 +148,7 @@ export class ControlPeer {
     if (counters.path === "alive") this.liveness.well(now);
     if (counters.path === "dead") this.liveness.foundDead(now);
     this.#checkSilence(now, sent, received);
-    this.#checkDeafness(now);
+    this.#checkUnanswered(now);
     const own = this.sessions.own;
     if (own && counters.bytesOut - own.bytesOutBefore >= rekeyAfterBytes) this.plan(now);
   }
@@ -156,7 +156,7 @@ export class ControlPeer {
   #checkSilence(now: Millis, sent: boolean, received: boolean): void {
     // The peer is heard, but it does not answer us and has not used our newest session. Then a clone of the peer may
     // have answered our last handshake, and the peer itself lacks the new keys.
-    const lacksOurKeys = this.liveness.isDeaf && this.sessions.own?.confirmed === false;
+    const lacksOurKeys = this.liveness.isUnanswered && this.sessions.own?.confirmed === false;
     if ((received || this.liveness.alive) && !lacksOurKeys) {
       this.#silentSince = never;
       this.#silentAfterMs = silentAfterMs;
@@ -176,10 +176,10 @@ export class ControlPeer {
    * Plans a handshake when the peer's datagrams arrive but ours stay unanswered. It does so only once for each failure
    * of the path, because a new session does not help if one direction is blocked.
    */
-  #checkDeafness(now: Millis): void {
-    const { isDeaf } = this.liveness;
-    if (isDeaf && !this.#wasDeaf) this.plan(now);
-    this.#wasDeaf = isDeaf;
+  #checkUnanswered(now: Millis): void {
+    const { isUnanswered } = this.liveness;
+    if (isUnanswered && !this.#wasDeaf) this.plan(now);
+    this.#wasDeaf = isUnanswered;
   }
 
   /** Returns the time of the peer's next timer. A due handshake counts only while the datapath process is connected. */
@@ -198,9 +198,9 @@ export class ControlPeer {
  * Returns up to `watchedMax` peers without recent traffic, whose paths are probed when a user asks for their state. A
  * peer with a low connection limit is left out, because it would pay for every scrape of its neighbours' metrics.
  */
-export function restingAmong(peers: ReadonlyMap<PeerKey, ControlPeer>, now: Millis): readonly ControlPeer[] {
+export function idlePathsAmong(peers: ReadonlyMap<PeerKey, ControlPeer>, now: Millis): readonly ControlPeer[] {
   return [...peers.values()]
-    .filter((control) => control.isResting(now) && !control.peer.isSelective)
+    .filter((control) => control.isPathIdle(now) && !control.peer.isSelective)
     .slice(0, watchedMax);
 }
 

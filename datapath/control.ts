@@ -18,7 +18,7 @@ import { pushAll } from "../base/lists.ts";
 import { type EventOutput, event, type Machine } from "../base/machine.ts";
 import { getOrCreate, RecentMap } from "../base/maps.ts";
 import { type Millis, never } from "../base/time.ts";
-import { ControlPeer, eagerness, restingAmong } from "./control-peer.ts";
+import { ControlPeer, eagerness, idlePathsAmong } from "./control-peer.ts";
 import { controlStatus } from "./control-status.ts";
 import type {
   DatapathDeps,
@@ -103,7 +103,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
 
   step(now: Millis, input: DatapathInput): readonly DatapathOutput[] {
     this.#now = now;
-    if (now - this.wakeAt() > lateMs) for (const peer of this.#busyPeers()) peer.liveness.pardon(now);
+    if (now - this.wakeAt() > lateMs) for (const peer of this.#busyPeers()) peer.liveness.grantGrace(now);
     if (!isPeriodic(input)) this.#busy = undefined;
     this.#take(input);
     if (this.#fastPath.wakeAt() <= now) this.#fast({ kind: "wake" });
@@ -194,7 +194,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
         this.#probePath(this.#peers.get(input.peer));
         break;
       case "watch":
-        for (const peer of restingAmong(this.#peers, this.#now)) this.#probePath(peer);
+        for (const peer of idlePathsAmong(this.#peers, this.#now)) this.#probePath(peer);
         break;
       case "accept-mtu":
       case "fast-path-kernel":
@@ -389,7 +389,7 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
     for (const entry of counters.peers) this.#counted(this.#peersByShortId.get(entry.peer), entry);
     this.#fast(counters);
     if (this.#tables.isUp) {
-      const isIdle = (shortId: number) => this.#peersByShortId.get(shortId)?.isResting(this.#now) ?? false;
+      const isIdle = (shortId: number) => this.#peersByShortId.get(shortId)?.isPathIdle(this.#now) ?? false;
       this.#tellProcess(this.#natKeepalive.counted(this.#now, counters.peers, isIdle));
       this.#advanceReunion();
       this.#keepPaths(counters.peers.some(({ isBehindNat }) => isBehindNat));

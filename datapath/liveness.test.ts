@@ -21,11 +21,11 @@ test("silence of 10 s makes it dead, and the deadline says when", () => {
 
 test("who was late himself waits 3 s longer, as often as he is late, but never twice the time", () => {
   const liveness = heardAtZero();
-  liveness.pardon(12_000);
+  liveness.grantGrace(12_000);
   expect(liveness.deadline()).toBe(15_000);
   expect([liveness.update(14_999), liveness.alive]).toEqual([false, true]);
-  liveness.pardon(14_999);
-  liveness.pardon(17_900);
+  liveness.grantGrace(14_999);
+  liveness.grantGrace(17_900);
   expect(liveness.deadline()).toBe(20_000);
   liveness.heard(19_000);
   expect([liveness.update(20_000), liveness.alive, liveness.deadline()]).toEqual([false, true, 29_000]);
@@ -33,7 +33,7 @@ test("who was late himself waits 3 s longer, as often as he is late, but never t
 
 test("a direct path that died is no matter of lateness", () => {
   const liveness = heardAtZero();
-  liveness.pardon(100);
+  liveness.grantGrace(100);
   liveness.path(200, false);
   expect([liveness.update(200), liveness.alive]).toEqual([true, false]);
 });

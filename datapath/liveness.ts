@@ -12,7 +12,7 @@ const aliveWithinMs = 3_000;
 const deadAfterMs = 10_000;
 const deafAfterMs = 1_000;
 /** The extra time that peers get after a late wake-up: enough to read the datapath process's waiting reports. */
-const pardonMs = 3_000;
+const graceMs = 3_000;
 
 export class Liveness {
   #heardAt: Millis = -never;
@@ -22,7 +22,7 @@ export class Liveness {
   #isPathReported = false;
   #alive = false;
   /** Before this time, silence does not make the peer count as dead. */
-  #pardonedUntil: Millis = -never;
+  #graceUntil: Millis = -never;
 
   get alive(): boolean {
     return this.#alive;
@@ -38,7 +38,7 @@ export class Liveness {
   }
 
   /** Whether the peer's datagrams arrive but ours stay unanswered: it lost our session, or one direction is blocked. */
-  get isDeaf(): boolean {
+  get isUnanswered(): boolean {
     return this.#diedAt !== -never && this.#heardAt >= this.#diedAt + deafAfterMs;
   }
 
@@ -68,8 +68,8 @@ export class Liveness {
   }
 
   /** Gives the peer extra time before it counts as dead, because this router woke up late. */
-  pardon(now: Millis): void {
-    this.#pardonedUntil = Math.min(now + pardonMs, this.#wellAt + 2 * deadAfterMs);
+  grantGrace(now: Millis): void {
+    this.#graceUntil = Math.min(now + graceMs, this.#wellAt + 2 * deadAfterMs);
   }
 
   /** Recomputes `alive`, and returns whether it has changed. */
@@ -90,6 +90,6 @@ export class Liveness {
    * rounded differently, the router could wake up at the deadline, find nothing due, and repeat that endlessly.
    */
   #deadAt(): Millis {
-    return Math.max(this.#wellAt + deadAfterMs, this.#pardonedUntil);
+    return Math.max(this.#wellAt + deadAfterMs, this.#graceUntil);
   }
 }

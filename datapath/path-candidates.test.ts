@@ -33,7 +33,7 @@ function peerOf(key: string, shape: Shape): ControlPeer {
     endpoint: shape.told?.endpoint ?? underlay,
     relays: shape.relays ?? true,
     sessions: { current: session },
-    handshake: { underWay: handshaking },
+    handshake: { inProgress: handshaking },
     liveness: { alive, heardAt: "heardAt" in shape ? shape.heardAt : now - 100 },
   } as unknown as ControlPeer;
 }

@@ -174,7 +174,8 @@ function direct(
   if (!peer.underlay) return { state: "unavailable", why: "no underlay address of the peer is known" };
   if (!sessions.current) {
     if (refusal) return { state: "down", why: refusal };
-    if (handshake.underWay) return { state: "down", why: "the session is being agreed, over the control connections" };
+    if (handshake.inProgress)
+      return { state: "down", why: "the session is being agreed, over the control connections" };
     return { state: "idle", why: `no traffic, so no session; ${lastGood(sources.now, liveness.heardAt)}` };
   }
   if (answersDirectly({ counters, liveness })) {

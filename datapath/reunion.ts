@@ -42,10 +42,10 @@ const signatureBytes = 64;
 const none = new Uint8Array(0);
 
 /** The remote endpoint and the local address of a probe. */
-type Way = Pick<ProbeMessage, "endpoint" | "local">;
+type ProbePath = Pick<ProbeMessage, "endpoint" | "local">;
 
 interface Meeting {
-  readonly way: Way;
+  readonly path: ProbePath;
   readonly movedAt: Millis;
   readonly shortId: number;
   /** The latest cookie that the member sent. Our probes echo it. */
@@ -97,11 +97,11 @@ export class Reunion {
     if (this.#meetings.size === 0) return overlay;
     const peers = new Map(overlay.peers.map((peer) => [peer.key, peer]));
     const taken = new Set([overlay.self, ...overlay.peers].map(({ shortId }) => shortId));
-    for (const [key, { way, shortId }] of this.#meetings) {
+    for (const [key, { path, shortId }] of this.#meetings) {
       const shown = peers.get(key);
       if (shown ? hasOrdinaryLink(shown) : taken.has(shortId) || !this.#deps.isMember(key)) continue;
       const peer = shown ?? this.#absentPeer(key, shortId);
-      peers.set(key, { ...peer, underlay: way.endpoint, hops: [...new Set([key, ...peer.hops])] });
+      peers.set(key, { ...peer, underlay: path.endpoint, hops: [...new Set([key, ...peer.hops])] });
     }
     return { ...overlay, peers: [...peers.values()] };
   }
@@ -155,10 +155,10 @@ export class Reunion {
     const contact = this.#contacts.all.get(to);
     if (!meeting || !contact) return;
     const signed = concatBytes(this.#deps.crypto.sign(this.#identity.seed, signedText(to, payload)), payload);
-    const { way, cookie: echo } = meeting;
+    const { path, cookie: echo } = meeting;
     const middle = signed.length >> 1;
-    this.#send(now, contact, way, { kind: "first-half", echo, content: signed.subarray(0, middle) });
-    this.#send(now, contact, way, { kind: "second-half", echo, content: signed.subarray(middle) });
+    this.#send(now, contact, path, { kind: "first-half", echo, content: signed.subarray(0, middle) });
+    this.#send(now, contact, path, { kind: "second-half", echo, content: signed.subarray(middle) });
   }
 
   #remember(control: ControlPeer): void {
@@ -196,15 +196,15 @@ export class Reunion {
   #meet(
     now: Millis,
     peer: PeerKey,
-    way: Way,
+    path: ProbePath,
     { kind, shortId, cookie, echo, content }: ReconnectProbe,
   ): Heard | undefined {
-    const isRecent = [now, now - cookiePeriodMs].some((at) => bytesEqual(echo, this.#cookie(at, peer, way.endpoint)));
+    const isRecent = [now, now - cookiePeriodMs].some((at) => bytesEqual(echo, this.#cookie(at, peer, path.endpoint)));
     if (!isRecent) return undefined;
     const before = this.#meetings.get(peer);
-    const isElsewhere = !before || formatEndpoint(before.way.endpoint) !== formatEndpoint(way.endpoint);
+    const isElsewhere = !before || formatEndpoint(before.path.endpoint) !== formatEndpoint(path.endpoint);
     const isNew = !before || (isElsewhere && now - before.movedAt >= moveEveryMs);
-    const place = isElsewhere && !isNew ? before : { way, shortId, cookie, movedAt: isNew ? now : before.movedAt };
+    const place = isElsewhere && !isNew ? before : { path, shortId, cookie, movedAt: isNew ? now : before.movedAt };
     const halves = { ...before?.halves, [kind]: content };
     const payload = kind === "answer" ? undefined : this.#messageIn(halves, peer);
     this.#meetings.set(peer, { ...place, endsAt: now + meetingMs, halves: payload ? {} : halves });
@@ -223,11 +223,16 @@ export class Reunion {
       : undefined;
   }
 
-  #send(now: Millis, contact: Contact, way: Way, probe: Pick<ReconnectProbe, "kind" | "echo" | "content">): void {
+  #send(
+    now: Millis,
+    contact: Contact,
+    path: ProbePath,
+    probe: Pick<ReconnectProbe, "kind" | "echo" | "content">,
+  ): void {
     if (this.#shortId === 0) return;
-    const cookie = this.#cookie(now, contact.peer, way.endpoint);
+    const cookie = this.#cookie(now, contact.peer, path.endpoint);
     const datagram = encodeProbe(this.#deps.crypto, contact.sending, { ...probe, shortId: this.#shortId, cookie });
-    this.#emit({ kind: "process", message: { kind: "probe", ...way, datagram: toHex(datagram) } });
+    this.#emit({ kind: "process", message: { kind: "probe", ...path, datagram: toHex(datagram) } });
   }
 
   #cookie(at: Millis, peer: PeerKey, endpoint: Endpoint): Uint8Array {

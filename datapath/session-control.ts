@@ -135,7 +135,7 @@ export class SessionControl {
 
   /** Agrees on a session if there is none, to check whether the peer answers. */
   probed(now: Millis, peer: ControlPeer): void {
-    if (peer.sessions.current === undefined && !peer.handshake.underWay) this.wanted(now, peer);
+    if (peer.sessions.current === undefined && !peer.handshake.inProgress) this.wanted(now, peer);
   }
 
   /** Confirms a session after the peer has used it for the first time. */
@@ -194,7 +194,7 @@ export class SessionControl {
 
   /** Plans a handshake unless one is planned or under way, or we have a session of our own. */
   #want(now: Millis, peer: ControlPeer): void {
-    if (peer.sessions.own || peer.handshake.underWay || peer.handshakeAt !== never) return;
+    if (peer.sessions.own || peer.handshake.inProgress || peer.handshakeAt !== never) return;
     const { all, awaited } = peer.sessions;
     const isFirst = peer.peer.outbound ?? this.#options.identity.key < peer.peer.key;
     const isSecond = all.length === 0 && !isFirst;
@@ -220,7 +220,7 @@ export class SessionControl {
 
   /** Plans a new handshake when our settings have changed since the last one. */
   #reconcileSettings(now: Millis, peer: ControlPeer): void {
-    if (!peer.announced || !peer.sessions.current || peer.handshake.underWay || peer.handshakeAt !== never) return;
+    if (!peer.announced || !peer.sessions.current || peer.handshake.inProgress || peer.handshakeAt !== never) return;
     if (bytesEqual(peer.announced, this.#settingsFor(peer))) return;
     // If we have answered a handshake whose session the peer has not used yet, our reply may already carry the new
     // settings. So give the peer time to use that session.

@@ -64,7 +64,7 @@ describe("a session's handshake", () => {
     expect(give(small, fromLarge)).toEqual({ kind: "send", payload: fromSmall });
     const answered = give(large, fromSmall, 0, 3);
     expect(answered.kind).toBe("agreed");
-    expect(large.underWay).toBe(false);
+    expect(large.inProgress).toBe(false);
     expect(give(small, payload(answered)).kind).toBe("agreed");
   });
 
@@ -139,9 +139,9 @@ describe("a session's handshake", () => {
     const refusal = first.payload;
     expect(first.theirs).toEqual(["aes-256-gcm"]);
     expect(give(b, refusal)).toEqual({ kind: "dropped", why: "refusal of no init of ours" });
-    expect(a.underWay).toBe(true);
+    expect(a.inProgress).toBe(true);
     expect(give(a, refusal)).toEqual({ kind: "refused", payload: undefined, theirs: ["nacl"] });
-    expect(a.underWay).toBe(false);
+    expect(a.inProgress).toBe(false);
     a.start(1_000, 3, ["aes-256-gcm"], meshId);
     expect(give(a, refusal)).toEqual({ kind: "dropped", why: "refusal of no init of ours" });
   });
@@ -164,6 +164,6 @@ describe("a session's handshake", () => {
       expect(pause).toBeGreaterThanOrEqual(base);
       expect(pause).toBeLessThanOrEqual(1.5 * base);
     }
-    expect(a.underWay).toBe(false);
+    expect(a.inProgress).toBe(false);
   });
 });

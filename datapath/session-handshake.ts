@@ -115,7 +115,7 @@ export class SessionHandshake {
     this.#parties = parties;
   }
 
-  get underWay(): boolean {
+  get inProgress(): boolean {
     return this.#outgoing !== undefined;
   }
 

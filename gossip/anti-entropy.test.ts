@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { utf8Encode } from "../base/bytes.ts";
 import { asksMax } from "./channel.ts";
 import { type GossipOutput, gossipDefaults } from "./gossip-types.ts";
-import { questionBurst } from "./sender.ts";
+import { queryBurst } from "./sender.ts";
 import { gossipAlone, keyOfIndex, near, other, sends } from "./testing/neighbours.ts";
 import { encodeBroadcast, encodeBroadcastFrame, encodeExchange } from "./wire.ts";
 
@@ -12,7 +12,7 @@ const differs = encodeExchange({
   channels: [{ channel: "set", hash: "00".repeat(8) }],
   answer: false,
 });
-const questionWith = (digest: Uint8Array) => encodeExchange({ kind: "digest", channel: "set", digest, round: 1 });
+const queryWith = (digest: Uint8Array) => encodeExchange({ kind: "digest", channel: "set", digest, round: 1 });
 const sent = (kind: string, outputs: readonly GossipOutput[]) =>
   sends(outputs).filter(({ frame }) => frame.ok && frame.value.kind === kind);
 
@@ -31,22 +31,22 @@ describe("anti-entropy", () => {
     for (let i = 1_000; i < 2_000; i++) set.add(`member-${i}`);
     gossip.step(1, { kind: "neighbour-down", peer: other });
     gossip.step(1_500, { kind: "wake" });
-    const bytes = questionWith(new Uint8Array(0));
+    const bytes = queryWith(new Uint8Array(0));
     expect(sent("difference", gossip.step(1_501, { kind: "received", from: near, bytes }))).toHaveLength(2);
     expect(sent("summary", gossip.step(1_900, { kind: "wake" }))).toMatchObject([{ to: near }]);
   });
 
   it("answers a neighbour's questions at a bounded rate and tells when it does not", () => {
     const { gossip, set } = gossipAlone();
-    const bytes = questionWith(set.digest());
+    const bytes = queryWith(set.digest());
     const outputs = Array.from({ length: 200 }, () => gossip.step(1, { kind: "received", from: near, bytes })).flat();
-    expect(sends(outputs)).toHaveLength(questionBurst);
-    expect(outputs.filter(({ kind }) => kind === "event")).toHaveLength(200 - questionBurst);
-    expect(gossip.status().counters.throttled).toBe(200 - questionBurst);
+    expect(sends(outputs)).toHaveLength(queryBurst);
+    expect(outputs.filter(({ kind }) => kind === "event")).toHaveLength(200 - queryBurst);
+    expect(gossip.status().counters.throttled).toBe(200 - queryBurst);
   });
 
   it("leaves to broadcasts what is on its way, for a while, and asks at once for what an owner lacks", () => {
-    const firstQuestionAt = (broadcastEveryMs: number, lacking: boolean) => {
+    const firstQueryAt = (broadcastEveryMs: number, lacking: boolean) => {
       const { gossip } = gossipAlone();
       const receive = (now: number, bytes: Uint8Array) => gossip.step(now, { kind: "received", from: near, bytes });
       receive(1, encodeExchange({ kind: "difference", channel: "set", payload: undefined, last: true }));
@@ -60,10 +60,10 @@ describe("anti-entropy", () => {
       }
       return Number.POSITIVE_INFINITY;
     };
-    expect(firstQuestionAt(100_000, false)).toBe(1_000);
-    expect(firstQuestionAt(200, false)).toBeGreaterThanOrEqual(4_000);
-    expect(firstQuestionAt(200, false)).toBeLessThanOrEqual(6_000);
-    expect(firstQuestionAt(200, true)).toBeLessThan(1_500);
+    expect(firstQueryAt(100_000, false)).toBe(1_000);
+    expect(firstQueryAt(200, false)).toBeGreaterThanOrEqual(4_000);
+    expect(firstQueryAt(200, false)).toBeLessThanOrEqual(6_000);
+    expect(firstQueryAt(200, true)).toBeLessThan(1_500);
   });
 });
 

@@ -46,15 +46,15 @@ export const lackingSpacingMs: Millis = 1_000;
 export const calmMs: Millis = 500;
 /**
  * If a channel differs from a neighbour's while broadcasts still arrive, it is compared again after `recheckMs`, or
- * later if this host has many neighbours. After `patienceMs` the difference is requested anyway.
+ * later if this host has many neighbours. After `broadcastTimeoutMs` the difference is requested anyway.
  */
 export const recheckMs: Millis = 1_000;
-export const patienceMs: Millis = 4_000;
+export const broadcastTimeoutMs: Millis = 4_000;
 /**
- * The wait of `patienceMs` is extended to this time multiplied by the number of peers, if that is longer. In a large
+ * The wait of `broadcastTimeoutMs` is extended to this time multiplied by the number of peers, if that is longer. In a large
  * mesh more broadcasts are in flight, and for longer.
  */
-export const patiencePerPeerMs: Millis = 20;
+export const broadcastTimeoutPerPeerMs: Millis = 20;
 /** On a new connection, the peer with the higher key waits this long for the other peer to begin the exchange. */
 export const greetingMs: Millis = 1_000;
 /** The delay between a change and the extra round that spreads it, with jitter. */
@@ -157,7 +157,7 @@ export class AntiEntropy {
   receiveSummary(now: Millis, neighbour: GossipNeighbour, summary: Summary): void {
     if (summary.channels.length > freeChannelsMax)
       this.#relay.accounting.chargeNeighbour(neighbour.peer, signatureCost);
-    if (!summary.answer && !this.#mayQuestion(now, neighbour)) return;
+    if (!summary.answer && !this.#mayQuery(now, neighbour)) return;
     neighbour.agreement = undefined;
     const [whole] = summary.channels;
     if (whole?.channel === allChannels) {
@@ -187,7 +187,7 @@ export class AntiEntropy {
     for (const { channel } of ours) neighbour.dirty.delete(channel);
     this.#relay.sender.sendExchange(neighbour, { kind: "summary", channels: ours, answer: true });
     for (const channel of differing)
-      if (!neighbour.slow && this.#isOnItsWay(now, neighbour, channel)) this.#recheckSoon(now);
+      if (!neighbour.slow && this.#isInFlight(now, neighbour, channel)) this.#recheckSoon(now);
       else this.#ask(now, neighbour, channel, channel.state.digest(), 1);
   }
 
@@ -208,7 +208,7 @@ export class AntiEntropy {
       this.#relay.outbox.counts.unknownChannel++;
       return;
     }
-    if (!this.#mayQuestion(now, neighbour)) return;
+    if (!this.#mayQuery(now, neighbour)) return;
     if (bytesEqual(digest, channel.state.digest())) {
       neighbour.differsSince.delete(name);
       this.#relay.sender.sendExchange(neighbour, { kind: "difference", channel: name, payload: undefined, last: true });
@@ -216,8 +216,8 @@ export class AntiEntropy {
     }
     this.#answer(now, neighbour, channel, digest);
     if (round >= roundsMax) return;
-    const question = nextQuestion(channel, digest, round);
-    if (question) this.#ask(now, neighbour, channel, question, round + 1);
+    const query = nextQuery(channel, digest, round);
+    if (query) this.#ask(now, neighbour, channel, query, round + 1);
   }
 
   receiveDifference(now: Millis, neighbour: GossipNeighbour, { channel: name, payload, last }: Difference): void {
@@ -239,10 +239,10 @@ export class AntiEntropy {
   }
 
   /** Whether the channel's state probably differs from the neighbour's only because a broadcast is still in flight. */
-  #isOnItsWay(now: Millis, neighbour: GossipNeighbour, channel: StateChannel): boolean {
+  #isInFlight(now: Millis, neighbour: GossipNeighbour, channel: StateChannel): boolean {
     const differsSince = neighbour.differsSince.get(channel.name) ?? now;
     const isMoving = now - channel.broadcastAt < calmMs;
-    const patientForMs = Math.max(patienceMs, patiencePerPeerMs * this.#relay.routes.peers);
+    const patientForMs = Math.max(broadcastTimeoutMs, broadcastTimeoutPerPeerMs * this.#relay.routes.peers);
     return isMoving && channel.hasLearned && now - differsSince < patientForMs;
   }
 
@@ -384,8 +384,8 @@ export class AntiEntropy {
     this.#retryAt = Math.min(this.#retryAt, at);
   }
 
-  #mayQuestion(now: Millis, neighbour: GossipNeighbour): boolean {
-    if (neighbour.mayQuestion(now)) return true;
+  #mayQuery(now: Millis, neighbour: GossipNeighbour): boolean {
+    if (neighbour.mayQuery(now)) return true;
     this.#relay.accounting.chargeNeighbour(neighbour.peer, signatureCost);
     this.#relay.outbox.report("throttled", "warn", "gossip-throttled", { peer: neighbour.peer });
     return false;
@@ -400,7 +400,7 @@ export class AntiEntropy {
  * Returns the digest to send in reply to a neighbour's digest, or undefined if there is none. A state with `refine`
  * computes the reply. Any other state replies with its whole digest, and only in round 1.
  */
-function nextQuestion(channel: StateChannel, digest: Uint8Array, round: number): Uint8Array | undefined {
+function nextQuery(channel: StateChannel, digest: Uint8Array, round: number): Uint8Array | undefined {
   if (channel.state.refine) return channel.state.refine(digest);
   return round === 1 ? channel.state.digest() : undefined;
 }

@@ -55,14 +55,14 @@ export class Broadcasts {
       channel.broadcastAt = now;
       outbox.push({ kind: "deliver", channel: name, source, mode: "broadcast", payload });
     } else this.#relay.outbox.counts.unknownChannel++;
-    const way = broadcastWay(routes, self, source, root, from);
-    if (way.hops.length === 0 || !accounting.mayForwardBroadcast(now, from, original, records)) return;
+    const route = broadcastRoute(routes, self, source, root, from);
+    if (route.hops.length === 0 || !accounting.mayForwardBroadcast(now, from, original, records)) return;
     if (hopLimit === 0) {
       outbox.report("hopLimit", "warn", "gossip-hop-limit", { source, channel: name });
       return;
     }
-    this.#relay.outbox.counts.forwarded += way.hops.length;
-    this.#send(now, name, way.hops, encodeBroadcastFrame(original, hopLimit - 1, way.root));
+    this.#relay.outbox.counts.forwarded += route.hops.length;
+    this.#send(now, name, route.hops, encodeBroadcastFrame(original, hopLimit - 1, route.root));
   }
 
   #isNew(now: Millis, original: Uint8Array): boolean {
@@ -76,7 +76,7 @@ export class Broadcasts {
   }
 }
 
-export interface BroadcastWay {
+export interface BroadcastRoute {
   readonly root: PeerKey | undefined;
   readonly hops: readonly PeerKey[];
 }
@@ -85,13 +85,13 @@ export interface BroadcastWay {
  * Returns the neighbours to which this peer forwards a broadcast of `source` that arrived from the neighbour `from`,
  * and the tree's root to put into the forwarded frame. An undefined root means the source's own tree.
  */
-export function broadcastWay(
+export function broadcastRoute(
   routes: GossipRoutes,
   self: PeerKey,
   source: PeerKey,
   root: PeerKey | undefined,
   from: PeerKey,
-): BroadcastWay {
+): BroadcastRoute {
   const sourceIsLost = source !== self && root === undefined && routes.nextHop(source) === undefined;
   const tree = sourceIsLost ? self : root;
   const hops = routes.broadcastHops(tree ?? source).filter((hop) => hop !== from && hop !== source);

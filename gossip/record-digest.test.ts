@@ -20,7 +20,7 @@ test("a bucket that an attacker filled does not keep others from being compared"
   }
   for (let at = 3_000; at < 20_000; at++) full.add(recordIn(7, at));
   for (let at = 20_000; at < 23_000; at++) few.add(recordIn(9, at));
-  const question = full.questionFor(few.sums());
-  expect(question?.length).toBeLessThan(payloadBytesMax);
-  expect([...few.lackedBy(question as Uint8Array)]).toHaveLength(3_000);
+  const query = full.queryFor(few.sums());
+  expect(query?.length).toBeLessThan(payloadBytesMax);
+  expect([...few.lackedBy(query as Uint8Array)]).toHaveLength(3_000);
 });

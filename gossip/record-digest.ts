@@ -94,7 +94,7 @@ export class RecordDigest<R extends Listed> {
   }
 
   /** Returns the digest with which to reply to `message`, or undefined if there is nothing more to request. */
-  questionFor(message: Uint8Array): Uint8Array | undefined {
+  queryFor(message: Uint8Array): Uint8Array | undefined {
     const remote = decode(message);
     if (remote?.kind === "sums") {
       if (this.#isNewcomer(remote)) return this.sums();

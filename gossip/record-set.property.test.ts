@@ -75,13 +75,13 @@ class Host {
 
   /** As anti-entropy does it, in both directions; `isLost`: one answer never arrives. */
   exchangeWith(other: Host, isLost = false): void {
-    let question: Uint8Array | undefined = this.set.channelState.digest();
+    let query: Uint8Array | undefined = this.set.channelState.digest();
     let [requester, asked]: [Host, Host] = [this, other];
-    for (let round = 1; question !== undefined && round <= 4; round++) {
-      const answers = [...asked.set.channelState.diff(question)];
-      const next = asked.set.channelState.refine!(question);
+    for (let round = 1; query !== undefined && round <= 4; round++) {
+      const answers = [...asked.set.channelState.diff(query)];
+      const next = asked.set.channelState.refine!(query);
       for (const payload of isLost ? answers.slice(1) : answers) requester.take(payload);
-      [requester, asked, question] = [asked, requester, next];
+      [requester, asked, query] = [asked, requester, next];
     }
   }
 

@@ -198,7 +198,7 @@ export class RecordSet<T> {
       // An exchange has a size limit. Take records from each author in turn, so that the records of a rate-limited
       // author, which the receiver keeps dropping, cannot fill every exchange.
       diff: (message) => payloadsOf(roundRobin(this.#digest.lackedBy(message), ({ author }) => author)),
-      refine: (message) => this.#digest.questionFor(message),
+      refine: (message) => this.#digest.queryFor(message),
       screen: (payload) => this.#screen(payload),
     };
     const changes = new RecordChangeLog<SignedRecord<T>>(kind.name);

@@ -24,8 +24,8 @@ export const relayPacing = { leastMs: 10, mostMs: 200, mostPerPeerMs: 0.5 };
 const heldBytesMax = 262_144;
 
 /** The token bucket for one neighbour's digests and summaries: its burst size, and its refill rate per second. */
-export const questionBurst = 40;
-export const questionsPerSecond = 20;
+export const queryBurst = 40;
+export const queriesPerSecond = 20;
 
 export class GossipNeighbour {
   readonly peer: PeerKey;
@@ -39,7 +39,7 @@ export class GossipNeighbour {
   readonly dirty = new Set<string>();
   /** The channels whose digests differed at the last comparison, and since when. */
   readonly differsSince = new Map<string, Millis>();
-  #questions = questionBurst;
+  #queries = queryBurst;
   #refilledAt: Millis = 0;
 
   constructor(peer: PeerKey, now: Millis) {
@@ -48,12 +48,12 @@ export class GossipNeighbour {
   }
 
   /** Takes a token from the neighbour's bucket. Returns false if it is empty: the request must not be answered. */
-  mayQuestion(now: Millis): boolean {
-    const refill = ((now - this.#refilledAt) / 1_000) * questionsPerSecond;
-    this.#questions = Math.min(questionBurst, this.#questions + refill);
+  mayQuery(now: Millis): boolean {
+    const refill = ((now - this.#refilledAt) / 1_000) * queriesPerSecond;
+    this.#queries = Math.min(queryBurst, this.#queries + refill);
     this.#refilledAt = now;
-    if (this.#questions < 1) return false;
-    this.#questions--;
+    if (this.#queries < 1) return false;
+    this.#queries--;
     return true;
   }
 

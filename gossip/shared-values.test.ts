@@ -354,15 +354,15 @@ test("hosts that disagree about an author exchange little more than its records"
   /** All rounds of one exchange of `a` with `b`. */
   const exchanged = () => {
     let bytes = 0;
-    let question: Uint8Array | undefined = a.values.channelState.digest();
-    for (let [requester, asked] = [a, b]; question !== undefined; [requester, asked] = [asked, requester]) {
-      bytes += question.length;
-      const answers = [...asked.values.channelState.diff(question)];
+    let query: Uint8Array | undefined = a.values.channelState.digest();
+    for (let [requester, asked] = [a, b]; query !== undefined; [requester, asked] = [asked, requester]) {
+      bytes += query.length;
+      const answers = [...asked.values.channelState.diff(query)];
       for (const payload of answers) {
         bytes += payload.length;
         requester.take({ kind: "merge", payload });
       }
-      question = asked.values.channelState.refine!(question);
+      query = asked.values.channelState.refine!(query);
     }
     return bytes;
   };

@@ -14,7 +14,7 @@ const address = fc.nat(size);
 /** Claims of four addresses each; some have no owner, and some are disputed. */
 const claims = fc.array(fc.uniqueArray(host, { maxLength: 2 }), { minLength: 4, maxLength: 4 }).map((all) =>
   all.flatMap((owners, at): RangeClaim[] => {
-    const unmoved = { epoch: 0, version: 0, author: undefined, gift: undefined };
+    const unmoved = { epoch: 0, version: 0, author: undefined, transfer: undefined };
     return owners.length === 0 ? [] : [{ start: 4 * at, end: 4 * at + 4, owners, ...unmoved }];
   }),
 );
@@ -53,7 +53,7 @@ it("hosts with many floating addresses displace no other host's", () => {
     [owner, { ...none, floating: [0] }],
     [borrower, { ...none, borrowed: [0] }],
   ]);
-  const unmoved = { epoch: 0, version: 0, author: undefined, gift: undefined };
+  const unmoved = { epoch: 0, version: 0, author: undefined, transfer: undefined };
   const owned = [
     { start: 0, end: 1, owners: [owner], ...unmoved },
     { start: 1, end: 4_096, owners: greedy, ...unmoved },

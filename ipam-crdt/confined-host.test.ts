@@ -163,7 +163,7 @@ test("a donation that crosses the takeback causes no duplicate address", () => {
   expect([world.violations, world.held.size, ownedByServer(world, back)]).toEqual([[], 30, 0]);
 });
 
-test("a gift to a key that only a dismissed admin admitted is void on every host", () => {
+test("a transfer to a key that only a dismissed admin admitted is void on every host", () => {
   const world = started(4, small);
   world.runFor(5_000);
   allocated(world, office, "first");

@@ -1,4 +1,4 @@
-/** A member that moves single addresses: it neither fills the ring nor makes other members' gifts wait. */
+/** A member that moves single addresses: it neither fills the ring nor makes other members' transfers wait. */
 import { expect, test } from "vitest";
 import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
 import { encodeRecords, signRecord } from "../gossip/signed-record.ts";
@@ -26,7 +26,7 @@ function mesh() {
     world.step(node, { kind: "unicast", source: world.keyOf(hostile), payload: encodeIpamMessage(meshId, message) });
   const transfer = (from: number, to: number, offset: number, prefixLength: number, version: number) => {
     const prefix = { address: range.address + offset, prefixLength };
-    const content = encodeContent({ kind: from === admin ? "token" : "gift", prefix, owner: world.keyOf(to) });
+    const content = encodeContent({ kind: from === admin ? "token" : "transfer", prefix, owner: world.keyOf(to) });
     const domain = { kind: ringKindName, context: meshId };
     return signRecord(crypto, world.node(from).identity, domain, { epoch: 0, version, content });
   };
@@ -47,7 +47,7 @@ function mesh() {
   return { world, send, transfer, deliver, store, recordsOf };
 }
 
-test("a gift does not wait behind the older gifts of another member", () => {
+test("a transfer does not wait behind the older transfers of another member", () => {
   const { world, transfer, deliver, recordsOf } = mesh();
   deliver(Array.from({ length: 1_000 }, (_, i) => transfer(hostile, hostile, hostilePart + i, 32, 32)));
   deliver([transfer(honest, admin, honestPart, 24, 48)]);
@@ -73,10 +73,10 @@ test("in a crowded ring a member gets no tokens for small blocks, and large bloc
   expect(world.keyOf(admin) > world.keyOf(honest)).toBe(true);
   const dispute = [admin, honest].map((to) => transfer(hostile, to, unmoved + 1, 32, 32));
   expect({
-    smallGift: tokensAfter(() => deliver([transfer(hostile, honest, unmoved, 32, 32)])),
+    smallTransfer: tokensAfter(() => deliver([transfer(hostile, honest, unmoved, 32, 32)])),
     smallRequest: tokensAfter(() => ask(adminsPart + 9, 32)),
     smallDispute: tokensAfter(() => deliver(dispute)),
-    largeGift: tokensAfter(() => deliver([transfer(honest, admin, honestPart, 25, 32)])),
+    largeTransfer: tokensAfter(() => deliver([transfer(honest, admin, honestPart, 25, 32)])),
     largeRequest: tokensAfter(() => ask(adminsPart, 14)),
-  }).toEqual({ smallGift: 0, smallRequest: 0, smallDispute: 0, largeGift: 1, largeRequest: 1 });
+  }).toEqual({ smallTransfer: 0, smallRequest: 0, smallDispute: 0, largeTransfer: 1, largeRequest: 1 });
 }, 180_000);

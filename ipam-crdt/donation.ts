@@ -39,7 +39,7 @@ export function donatedBlock(
  * The most addresses that a host donates at once while its store may be outdated (store-check.ts). That is enough for
  * most hosts, so each requester adds only one ownership record to the ring.
  */
-const cautiousGiftMax = 256;
+const cautiousDonationMax = 256;
 /**
  * While the store may be outdated, a donated block must fit into the free space at least this many times. In a small
  * subnet, this bounds the chance that the randomly placed block has an address that is in use elsewhere.
@@ -60,7 +60,7 @@ export function cautiousBlock(
 ): Range | undefined {
   const free = freeIn(owned, busy, wanted);
   const share = 2 ** Math.floor(Math.log2(sizeOf(free) / cautiousPlacesMin));
-  for (let size = Math.min(sizeMax, cautiousGiftMax, Math.max(1, share)); size >= 1; size /= 2) {
+  for (let size = Math.min(sizeMax, cautiousDonationMax, Math.max(1, share)); size >= 1; size /= 2) {
     const block = randomBlock(free, size, random);
     if (block && isUseful(block, wanted)) return block;
   }
@@ -89,7 +89,7 @@ function isUseful(block: Range, wanted: Cidr): boolean {
   return wanted.prefixLength > 30 || choosableCount([block], wanted) > 0;
 }
 
-const ephemeralGiftMin = 16;
+const ephemeralDonationMin = 16;
 
 /**
  * Returns the maximum size of a donation to an ephemeral host that owns `itsRanges`. The addresses of such a host are
@@ -97,6 +97,6 @@ const ephemeralGiftMin = 16;
  * default range. So an ephemeral host gets a small block first, and then at most as many addresses as it already has in
  * `window`.
  */
-export function ephemeralGiftMax(itsRanges: readonly Range[], window: Range): number {
-  return Math.max(ephemeralGiftMin, 2 ** Math.floor(Math.log2(sizeOf(within(itsRanges, window)))));
+export function ephemeralDonationMax(itsRanges: readonly Range[], window: Range): number {
+  return Math.max(ephemeralDonationMin, 2 ** Math.floor(Math.log2(sizeOf(within(itsRanges, window)))));
 }

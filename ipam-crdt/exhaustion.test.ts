@@ -129,10 +129,10 @@ describe("no address is left", () => {
     let now = 0;
     let most = 0;
     for (; spaceRequests.search(now, range, donors, meshId).kind === "searching"; now += 20) {
-      const questions = outbox.flush(undefined).flatMap((output) => (output.kind === "unicast" ? [output.to] : []));
-      if (asked === 0) expect(questions.length).toBe(1);
-      most = Math.max(most, questions.length);
-      for (const to of questions) expect(spaceRequests.answered(to, ++asked, no)).toBe(true);
+      const queries = outbox.flush(undefined).flatMap((output) => (output.kind === "unicast" ? [output.to] : []));
+      if (asked === 0) expect(queries.length).toBe(1);
+      most = Math.max(most, queries.length);
+      for (const to of queries) expect(spaceRequests.answered(to, ++asked, no)).toBe(true);
     }
     expect(asked).toBe(1_000);
     expect(most).toBe(32);

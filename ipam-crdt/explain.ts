@@ -72,16 +72,16 @@ function claimsExplained({
   epoch,
   version,
   author,
-  gift,
+  transfer,
 }: RangeClaim): readonly ClaimExplanation[] {
   return owners.map((peer) => {
     const isTaken = epoch > 0 && version === 1;
-    const tokenKind = version % versionStep === 0 ? "gift" : "confirmed";
-    const kind = gift ? "unconfirmed" : tokenKind;
-    const transfer = author === undefined ? undefined : ({ kind, from: author, peer } as const);
+    const tokenKind = version % versionStep === 0 ? "transfer" : "confirmed";
+    const kind = transfer ? "unconfirmed" : tokenKind;
+    const parties = author === undefined ? undefined : ({ kind, from: author, peer } as const);
     const origin = isTaken
       ? ({ kind: "decision", number: epoch, peer } as const)
-      : (transfer ?? ({ kind: "founder", peer } as const));
+      : (parties ?? ({ kind: "founder", peer } as const));
     return { owner: peer, range: { start, end }, origin };
   });
 }

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { allocated, divided, ownedBy, small, started } from "./testing/started-world.ts";
 
-test("the ring needs a host that has left until an admin has confirmed its gift", () => {
+test("the ring needs a host that has left until an admin has confirmed its transfer", () => {
   const world = divided(3, small);
   const isNeeded = () => world.node(1).ipam?.neededHosts()?.has(world.keyOf(2));
   expect(isNeeded()).toBe(true);
@@ -16,7 +16,7 @@ test("the ring needs a host that has left until an admin has confirmed its gift"
   expect(isNeeded()).toBe(false);
 });
 
-test("a host that was cut off drops its gift to a host that the mesh has forgotten meanwhile", () => {
+test("a host that was cut off drops its transfer to a host that the mesh has forgotten meanwhile", () => {
   const world = started(3, small);
   world.runFor(4_000);
   allocated(world, 1, "first");

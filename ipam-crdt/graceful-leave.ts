@@ -18,10 +18,10 @@ import type { Replica } from "./replica.ts";
 const leavingMs: Millis = 5_000;
 const promisedMs: Millis = 1_000;
 /** If a candidate for heir does not answer within this time, the next peer is asked. A late answer still counts. */
-const hesitationMs: Millis = 500;
+const candidateTimeoutMs: Millis = 500;
 const requestsMax = 16;
 /** The number of the request that asks a peer to be the heir. The peer's answer repeats the number. */
-const questionNumber = 0;
+const queryNumber = 0;
 const handOverNumber = 1;
 
 export class GracefulLeave {
@@ -88,7 +88,7 @@ export class GracefulLeave {
 
   /** Handles a `merged` message: a peer's answer whether it can be the heir, or the heir's receipt of the addresses. */
   merged(from: PeerKey, number: number, leaves: boolean): void {
-    if (number !== questionNumber) {
+    if (number !== queryNumber) {
       if (from === this.#heir && number === handOverNumber) this.#awaitsMerge = false;
     } else if (this.#asked.has(from) && !this.left) {
       if (!leaves) this.#heir ??= from;
@@ -128,7 +128,7 @@ export class GracefulLeave {
   /** Asks the next candidate for heir if that is due. Returns false if there is no answer left to wait for. */
   #isAsking(now: Millis, present: ReadonlySet<PeerKey>): boolean {
     if (now < this.#askAgainAt) return true;
-    this.#askAgainAt = now + hesitationMs;
+    this.#askAgainAt = now + candidateTimeoutMs;
     const heir = heirAmong(
       this.#replica,
       [...present].filter((key) => !this.#asked.has(key)),
@@ -137,7 +137,7 @@ export class GracefulLeave {
     this.#asked.set(heir, "silent");
     this.#outbox.message(heir, this.#replica.meshId, {
       kind: "hand-over",
-      number: questionNumber,
+      number: queryNumber,
       records: new Uint8Array(0),
     });
     return true;

@@ -92,7 +92,7 @@ class Mesh {
     });
   }
 
-  /** The founder confirms gifts, and takes the addresses of hosts that have `vanished`. */
+  /** The founder confirms transfers, and takes the addresses of hosts that have `vanished`. */
   administer(vanished: readonly Identity[] = []): void {
     for (const { key } of vanished) this.present.delete(key);
     this.#as(this.founder, () => {

@@ -102,9 +102,9 @@ export class HoardedSpace {
         choosableCount(this.#unused(peer, ownership?.owned.get(peer) ?? [], window), subnet);
       const free = users.reduce((sum, peer) => sum + (heard.has(peer) ? freeOn(peer) : 0), 0);
       // Behind a partition, the host may have donated these addresses. Both the donor and the receiver would know.
-      const knowsGiftsOf = (host: PeerKey) => heard.has(host) || users.every((peer) => heard.has(peer));
+      const knowsTransfersOf = (host: PeerKey) => heard.has(host) || users.every((peer) => heard.has(peer));
       return hoards.filter(
-        ({ host, ranges }) => free < Math.min(freeMin, choosableCount(ranges, subnet)) && knowsGiftsOf(host),
+        ({ host, ranges }) => free < Math.min(freeMin, choosableCount(ranges, subnet)) && knowsTransfersOf(host),
       );
     });
   }

@@ -124,7 +124,7 @@ test("a member takes nothing, through partitions, lost messages and the ejection
       const prefix = { address: address - (address % 2 ** (32 - prefixLength)), prefixLength };
       const owner = randomBelow(random, 2) > 0 ? member.key : world.keyOf(randomBelow(random, 5));
       const order = { epoch: randomBelow(random, 3), version: 16 * (1 + randomBelow(random, 9)) };
-      return { content: { kind: randomBelow(random, 3) > 0 ? "gift" : "token", prefix, owner } as const, ...order };
+      return { content: { kind: randomBelow(random, 3) > 0 ? "transfer" : "token", prefix, owner } as const, ...order };
     };
     world.loss = 0.1;
     world.duplication = 0.2;
@@ -157,15 +157,15 @@ test("the records of a member that signs thousands stay few, and harm no other",
   world.roles.admitted.add(member.key);
   for (const index of [1, 2]) world.allocate(world.node(index), "before");
   world.runFor(10_000);
-  const gifts = Array.from({ length: 5_000 }, (_, i) => ({
+  const transfers = Array.from({ length: 5_000 }, (_, i) => ({
     content: {
-      kind: "gift",
+      kind: "transfer",
       prefix: { address: small.address + (i % 256), prefixLength: 32 },
       owner: member.key,
     } as const,
     version: 16 * (1 + i),
   }));
-  attack(world, member, gifts);
+  attack(world, member, transfers);
   for (const index of [1, 2]) world.allocate(world.node(index), "after");
   world.runFor(10_000);
   expect(world.held.size).toBe(4);
@@ -200,7 +200,7 @@ function dismissFounder(world: World): void {
 
 test("a dismissed founder takes no address of another host, whatever it signs and whenever that arrives", () => {
   const forgery = fc.record({
-    kind: fc.constantFrom("token", "gift", "decision", "seal"),
+    kind: fc.constantFrom("token", "transfer", "decision", "seal"),
     offset: fc.nat(255),
     prefixLength: fc.integer({ min: 24, max: 32 }),
     epoch: fc.nat(2),
@@ -225,7 +225,7 @@ test("a dismissed founder takes no address of another host, whatever it signs an
             : {
                 content: { kind, prefix, owner: identity.key },
                 epoch,
-                version: kind === "gift" ? 16 * version : version,
+                version: kind === "transfer" ? 16 * version : version,
               };
       attack(world, identity, [record], [world.node(victim)]);
       world.runFor(waitMs);
@@ -251,7 +251,7 @@ test("a token that the successor has not seen goes: its victim keeps its contain
   expect([world.node(1).ipam?.status().ownerOf(address), world.agrees()]).toEqual([victim.identity.key, true]);
 });
 
-test("gifts that an honest admin signed and confirmed while its successor dismissed it elsewhere stay with their receivers", () => {
+test("transfers that an honest admin signed and confirmed while its successor dismissed it elsewhere stay with their receivers", () => {
   const world = started(4, small);
   world.runFor(5_000);
   world.partition([0, 1, 0, 0]);
@@ -293,7 +293,7 @@ test("members that fill the ring with high epochs displace no token of an admin"
   for (const [at, author] of [founder!, ...members].entries()) {
     const records = Array.from({ length: 6 }, (_, i) => {
       const prefix = { address: range.address + 10 * at + i, prefixLength: 32 };
-      const content = encodeContent({ kind: author === founder ? "token" : "gift", prefix, owner: author.key });
+      const content = encodeContent({ kind: author === founder ? "token" : "transfer", prefix, owner: author.key });
       const domain = { kind: ringKindName, context: new Uint8Array(0) };
       return signRecord(crypto, author, domain, { epoch: 100 * at, version: 16, content });
     });

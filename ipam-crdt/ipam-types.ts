@@ -300,7 +300,7 @@ export interface IpamStatus {
 export type OwnershipOrigin =
   | { readonly kind: "founder"; readonly peer: PeerKey }
   /** The admin `from` gave the addresses: as a donation, as a hand-over, or to end a dispute. */
-  | { readonly kind: "gift"; readonly from: PeerKey; readonly peer: PeerKey }
+  | { readonly kind: "transfer"; readonly from: PeerKey; readonly peer: PeerKey }
   /** The member `from` gave the addresses. Until an admin confirms this transfer, `from` can take them back. */
   | { readonly kind: "unconfirmed"; readonly from: PeerKey; readonly peer: PeerKey }
   /** Another host gave the addresses, and the admin `from` confirmed that transfer. */

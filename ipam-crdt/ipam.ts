@@ -242,14 +242,14 @@ export class Ipam implements Machine<IpamInput, IpamOutput, IpamStatus> {
   }
 
   /**
-   * Returns the hosts that the mesh must not forget: the owners, and both parties of each unconfirmed gift, which a new
+   * Returns the hosts that the mesh must not forget: the owners, and both parties of each unconfirmed transfer, which a new
    * host would otherwise refuse. Undefined while this host's ring may be outdated.
    */
   neededHosts(): ReadonlySet<PeerKey> | undefined {
     const { ring } = this.#replica;
     if (!ring || !this.#mayGive || this.#storeCheck.state !== "confirmed") return undefined;
     const parties = [...ring.records.records()].flatMap(({ author, value }) =>
-      value.kind === "gift" ? [author, value.owner] : [],
+      value.kind === "transfer" ? [author, value.owner] : [],
     );
     return new Set([...this.owners(), ...parties]);
   }

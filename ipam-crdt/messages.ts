@@ -13,7 +13,7 @@ import type { Millis } from "../base/time.ts";
 import type { ChannelState } from "../gossip/gossip-types.ts";
 import { holderText } from "./address-checks.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
-import { cautiousBlock, donatedBlock, ephemeralGiftMax, reusedBlock } from "./donation.ts";
+import { cautiousBlock, donatedBlock, ephemeralDonationMax, reusedBlock } from "./donation.ts";
 import { spareForConfined } from "./future-subnets.ts";
 import { decodeGenesis, type Genesis } from "./genesis.ts";
 import type { GracefulLeave } from "./graceful-leave.ts";
@@ -27,7 +27,7 @@ import { decodeIpamMessage, decodeRingDelta, type IpamMessage, type KnownMessage
 /** A peer gets at most two answers about records in this time: one to find where the rings differ, one with records. */
 const answerSpacingMs: Millis = 200;
 /** How long the record of a donation is assumed to take to reach all hosts, in addition to a round trip. */
-const giftSpreadsMs: Millis = 500;
+const donationSpreadsMs: Millis = 500;
 const foreignPeersMax = 256;
 const none = new Uint8Array(0);
 const emptyAnswer = { kind: "record-answer", records: none, digest: none, part: 0, more: false } as const;
@@ -63,7 +63,7 @@ export class Messages {
    * Recent donations that other hosts may not know yet. The list is bounded, because each donation is also a record of
    * the ring, whose size is limited.
    */
-  #recentGifts: readonly { readonly block: Range; readonly to: PeerKey; readonly knownAt: Millis }[] = [];
+  #recentDonations: readonly { readonly block: Range; readonly to: PeerKey; readonly knownAt: Millis }[] = [];
   /** The addresses that ephemeral hosts have offered to hand over since the launch, sorted and disjoint. */
   #returned: readonly Range[] = [];
 
@@ -108,8 +108,8 @@ export class Messages {
   /** Asks other hosts for the records that our ring lacks. */
   askForRecords(now: Millis, self: PeerKey): void {
     const { channel, storeCheck } = this.#parts;
-    for (const { to, number } of storeCheck.questions(now, this.#present, self)) {
-      this.#tell(to, { kind: "record-question", number, digest: channel.digest() });
+    for (const { to, number } of storeCheck.queries(now, this.#present, self)) {
+      this.#tell(to, { kind: "record-query", number, digest: channel.digest() });
     }
   }
 
@@ -158,8 +158,8 @@ export class Messages {
           replica.merge(from, message.records);
         }
         return;
-      case "record-question":
-        this.#recordQuestion(now, from, message);
+      case "record-query":
+        this.#recordQuery(now, from, message);
         return;
       case "record-answer":
         this.#recordAnswer(now, from, message);
@@ -199,7 +199,7 @@ export class Messages {
       return { ...answer, inUse: true, holder: holder ? holderText(holder) : "" };
     }
     const isEphemeral = terms.ephemeralSeconds !== undefined;
-    const most = isEphemeral ? ephemeralGiftMax(replica.ownership?.owned.get(from) ?? [], wanted) : undefined;
+    const most = isEphemeral ? ephemeralDonationMax(replica.ownership?.owned.get(from) ?? [], wanted) : undefined;
     const returned = this.#returned.flatMap((range) => within(offered, range));
     const blockOf = (keepsLeases: boolean) => {
       const busy = single ? [] : assigned.busyRanges(now, keepsLeases);
@@ -209,15 +209,21 @@ export class Messages {
       return donatedBlock(offered, busy, { address, prefixLength }, most);
     };
     const block = blockOf(true) ?? (message.sparesLeases ? undefined : blockOf(false));
-    this.#recentGifts = this.#recentGifts.filter(({ knownAt }) => now < knownAt);
+    this.#recentDonations = this.#recentDonations.filter(({ knownAt }) => now < knownAt);
     if (!block && settling.length > 0) return { ...answer, busy: true };
     // If the space has just gone to a third host, answer "busy". A refusal would end the requester's search before
     // the requester learns that it must ask the new owner.
     if (!block)
-      return { ...answer, busy: this.#recentGifts.some((gift) => gift.to !== from && overlaps(gift.block, wanted)) };
+      return {
+        ...answer,
+        busy: this.#recentDonations.some((transfer) => transfer.to !== from && overlaps(transfer.block, wanted)),
+      };
     if (!alignedBlocks(block).every((prefix) => replica.hasRoomFor(prefix))) return { ...answer, busy: true };
     const records = replica.assign([block], from);
-    this.#recentGifts = [...this.#recentGifts, { block, to: from, knownAt: now + giftSpreadsMs + outbox.roundTripMs }];
+    this.#recentDonations = [
+      ...this.#recentDonations,
+      { block, to: from, knownAt: now + donationSpreadsMs + outbox.roundTripMs },
+    ];
     outbox.event("info", "space-donated", { to: from, first: formatIpv4(block.start), size: block.end - block.start });
     return { ...answer, records };
   }
@@ -236,7 +242,7 @@ export class Messages {
     this.#returned = mergeRanges([...this.#returned, ...added]);
   }
 
-  #recordQuestion(now: Millis, from: PeerKey, { number, digest }: Of<"record-question">): void {
+  #recordQuery(now: Millis, from: PeerKey, { number, digest }: Of<"record-query">): void {
     const requester = this.#present.has(from) ? from : undefined;
     const [before = -answerSpacingMs, last = -answerSpacingMs] = this.#answeredAt.get(requester) ?? [];
     if (now < before + answerSpacingMs) return;
@@ -258,8 +264,8 @@ export class Messages {
     const { channel, storeCheck } = this.#parts;
     const { number, digest, genesis, records } = message;
     if (genesis.length > 0 && !this.#mergeFrom(now, from, genesis, records)) return;
-    const question = digest.length > 0 ? channel.refine?.(digest) : undefined;
-    if (question) this.#tell(from, { kind: "record-question", number, digest: question });
+    const query = digest.length > 0 ? channel.refine?.(digest) : undefined;
+    if (query) this.#tell(from, { kind: "record-query", number, digest: query });
     else storeCheck.answered(now, from, message, genesis.length > 0);
   }
 

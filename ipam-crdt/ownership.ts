@@ -7,12 +7,12 @@
  * epoch and version come from a host that gave the same addresses twice, because its disk was restored from an older
  * copy. Then both receivers claim the addresses, and neither assigns any more of them.
  *
- * A gift (a member's record) changes only those addresses whose owner, by all older records, is its author. So a gift
- * proves itself, and a member cannot take the addresses of another. The giver can contradict or replace its gift until
- * an admin confirms it by a token (ring-admin.ts), which is newer than this gift and older than the next gift.
+ * A transfer (a member's record) changes only those addresses whose owner, by all older records, is its author. So a transfer
+ * proves itself, and a member cannot take the addresses of another. The giver can contradict or replace its transfer until
+ * an admin confirms it by a token (ring-admin.ts), which is newer than this transfer and older than the next transfer.
  *
  * A token removes the records that led to it. By the older records that remain, a former owner therefore still has the
- * addresses, and a gift by that former owner would look valid. That is why a gift never competes with a token whose
+ * addresses, and a transfer by that former owner would look valid. That is why a transfer never competes with a token whose
  * version lies between the same two multiples of `versionStep`.
  */
 
@@ -30,7 +30,7 @@ import {
   within,
   without,
 } from "./range.ts";
-import { type Gift, isTransfer, type RingRecord, versionStep } from "./record.ts";
+import { namesOwner, type RingRecord, type Transfer, versionStep } from "./record.ts";
 
 export interface RangeClaim extends Range {
   /** The hosts that own the range. If there are several, they dispute it. */
@@ -43,7 +43,7 @@ export interface RangeClaim extends Range {
    * The member's record that transferred the range, if no admin has confirmed it yet. Undefined if the claim rests on
    * an admin's token, or the founder has always owned the range.
    */
-  readonly gift: RingRecord | undefined;
+  readonly transfer: RingRecord | undefined;
 }
 
 export interface RingOwnership {
@@ -53,30 +53,30 @@ export interface RingOwnership {
   /** Each owner's undisputed ranges, sorted, with adjacent ranges merged. */
   readonly owned: ReadonlyMap<PeerKey, readonly Range[]>;
   /**
-   * The transfers by members (gifts) whose author owned the whole prefix and gave it only once, so that an admin may
+   * The transfers by members whose author owned the whole prefix and gave it only once, so that an admin may
    * confirm the whole prefix.
    */
-  readonly provenGifts: readonly RingRecord[];
+  readonly provenTransfers: readonly RingRecord[];
 }
 
 export function computeOwnership({ range, founder }: Genesis, tokens: readonly RingRecord[]): RingOwnership {
   const claims: RangeClaim[] = [
-    { ...range, owners: [founder], epoch: 0, version: 0, author: undefined, gift: undefined },
+    { ...range, owners: [founder], epoch: 0, version: 0, author: undefined, transfer: undefined },
   ];
-  // Among records of equal epoch and version, admins' tokens come before members' gifts, and the longest prefix comes
+  // Among records of equal epoch and version, admins' tokens come before members' transfers, and the longest prefix comes
   // last. So a token overlaps at most one claim of the same epoch and version.
-  const prefixLength = ({ value }: RingRecord) => (isTransfer(value) ? value.prefix.prefixLength : 0);
+  const prefixLength = ({ value }: RingRecord) => (namesOwner(value) ? value.prefix.prefixLength : 0);
   const rank = ({ value }: RingRecord) => (value.kind === "token" ? 0 : 1);
   const byAge = tokens.toSorted(
     (a, b) => compareClaimAge(a, b) || rank(a) - rank(b) || prefixLength(a) - prefixLength(b) || (a.id < b.id ? -1 : 1),
   );
-  const provenGifts = new Set<RingRecord>();
+  const provenTransfers = new Set<RingRecord>();
   for (const record of byAge) {
     const { value, epoch, version, author } = record;
-    if (value.kind === "gift") give(claims, record, value, provenGifts);
+    if (value.kind === "transfer") give(claims, record, value, provenTransfers);
     if (value.kind !== "token") continue;
-    const claim = { ...rangeOfCidr(value.prefix), owners: [value.owner], epoch, version, author, gift: undefined };
-    for (const gift of contradictedGifts(claims, claim)) provenGifts.delete(gift);
+    const claim = { ...rangeOfCidr(value.prefix), owners: [value.owner], epoch, version, author, transfer: undefined };
+    for (const transfer of contradictedTransfers(claims, claim)) provenTransfers.delete(transfer);
     overlay(claims, claim);
   }
   const disputes = claims.filter(({ owners }) => owners.length > 1);
@@ -84,40 +84,45 @@ export function computeOwnership({ range, founder }: Genesis, tokens: readonly R
   const owned = new Map<PeerKey, readonly Range[]>();
   for (const [owner, parts] of Map.groupBy(undisputed, ({ owners }) => owners[0] as PeerKey))
     owned.set(owner, mergeRanges(parts.map(({ start, end }) => ({ start, end }))));
-  return { claims, disputes, owned, provenGifts: [...provenGifts] };
+  return { claims, disputes, owned, provenTransfers: [...provenTransfers] };
 }
 
 /**
- * Applies a member's transfer (a gift) to `claims`. It moves the addresses that the gift's author owns. Addresses that
+ * Applies a member's transfer to `claims`. It moves the addresses that the transfer's author owns. Addresses that
  * the author gave twice become disputed.
  */
-function give(claims: RangeClaim[], gift: RingRecord, { prefix, owner }: Gift, provenGifts: Set<RingRecord>): void {
-  const { epoch, version, author } = gift;
+function give(
+  claims: RangeClaim[],
+  transfer: RingRecord,
+  { prefix, owner }: Transfer,
+  provenTransfers: Set<RingRecord>,
+): void {
+  const { epoch, version, author } = transfer;
   const given = rangeOfCidr(prefix);
   const below = overlapping(claims, given);
   let proven = 0;
   const parts = below.flatMap((old) => {
-    const isOwner = old.owners.includes(author) && compareClaimAge(old, gift) < 0;
-    if (!isOwner && old.gift?.author !== author) return [old];
-    if (!isOwner && old.gift) provenGifts.delete(old.gift);
+    const isOwner = old.owners.includes(author) && compareClaimAge(old, transfer) < 0;
+    if (!isOwner && old.transfer?.author !== author) return [old];
+    if (!isOwner && old.transfer) provenTransfers.delete(old.transfer);
     const owners = [...new Set([...old.owners.filter((key) => key !== author), owner])].toSorted();
-    const moved = within([old], given).map((part) => ({ ...part, owners, epoch, version, author, gift }));
+    const moved = within([old], given).map((part) => ({ ...part, owners, epoch, version, author, transfer }));
     if (isOwner && owners.length === 1) proven += sizeOf(moved);
     return [...without(old, [given]).map((part) => ({ ...old, ...part })), ...moved];
   });
-  if (proven === sizeOf([given])) provenGifts.add(gift);
+  if (proven === sizeOf([given])) provenTransfers.add(transfer);
   replaceRange(claims, firstEndingAfter(claims, given.start), below.length, parts.toSorted(inOrder));
 }
 
 /**
- * Returns the members' transfers (gifts) that an admin's `token` contradicts: they name another owner, with a version
- * less than `versionStep` below the token's. Confirming such a gift would create a second token that competes with this
+ * Returns the members' transfers that an admin's `token` contradicts: they name another owner, with a version
+ * less than `versionStep` below the token's. Confirming such a transfer would create a second token that competes with this
  * one.
  */
-function contradictedGifts(claims: readonly RangeClaim[], token: RangeClaim): readonly RingRecord[] {
-  return overlapping(claims, token).flatMap(({ gift, epoch, version, owners }) => {
+function contradictedTransfers(claims: readonly RangeClaim[], token: RangeClaim): readonly RingRecord[] {
+  return overlapping(claims, token).flatMap(({ transfer, epoch, version, owners }) => {
     const isSameStep = epoch === token.epoch && token.version - version < versionStep;
-    return gift && isSameStep && owners[0] !== token.owners[0] ? [gift] : [];
+    return transfer && isSameStep && owners[0] !== token.owners[0] ? [transfer] : [];
   });
 }
 

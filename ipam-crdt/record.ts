@@ -2,12 +2,12 @@
  * The signed records that the ring is made of. All hosts keep the same records (gossip/record-set.ts).
  *
  *   token        an admin's statement that a prefix belongs to a peer. If tokens overlap, the newest wins
- *   gift         a member's statement that a prefix belongs to a peer. It counts where its author was the owner
+ *   transfer         a member's statement that a prefix belongs to a peer. It counts where its author was the owner
  *   usage        the addresses that the author gave to its containers, and the floating ones that it reserves and borrows
  *   decision     an admin is about to take the addresses of removed hosts (ring-admin.ts)
  *   seal         an admin's list of those tokens and decisions of dismissed admins that stay valid (mesh/members/README.md#demoting-a-server)
  *
- * Old records do not stay. A token removes older tokens and gifts inside its prefix. A decision removes the usage of
+ * Old records do not stay. A token removes older tokens and transfers inside its prefix. A decision removes the usage of
  * peers that own nothing. It also replaces an older decision if it removes at least the same usage records
  * (ipam-crdt/README.md#concurrent-decisions). So the ring grows with the mesh and not with its history.
  */
@@ -65,7 +65,7 @@ export interface UsageBlock {
 }
 
 export type RingToken = { readonly kind: "token"; readonly prefix: Cidr; readonly owner: PeerKey };
-export type Gift = { readonly kind: "gift"; readonly prefix: Cidr; readonly owner: PeerKey };
+export type Transfer = { readonly kind: "transfer"; readonly prefix: Cidr; readonly owner: PeerKey };
 export type Usage = {
   readonly kind: "usage";
   readonly blocks: readonly UsageBlock[];
@@ -91,7 +91,7 @@ export type Seal = {
    */
   readonly ids: ReadonlySet<string>;
 };
-export type RingContent = RingToken | Gift | Usage | RingDecision | Seal;
+export type RingContent = RingToken | Transfer | Usage | RingDecision | Seal;
 export type RingRecord = SignedRecord<RingContent>;
 
 /** Limits per author and in total. Admins write the tokens of all hosts. */
@@ -113,12 +113,12 @@ export function ringKind(genesis: Genesis, authority: Authority): RecordKind<Rin
     mayWrite: (record, set) => mayWrite(authority, record, set),
     rivalsMax: 8,
     covering: {
-      groupOf: ({ value }) => (isTransfer(value) ? "tokens" : "hosts"),
+      groupOf: ({ value }) => (namesOwner(value) ? "tokens" : "hosts"),
       covers: removes,
-      mayCover: ({ value }) => value.kind !== "gift" && value.kind !== "usage",
+      mayCover: ({ value }) => value.kind !== "transfer" && value.kind !== "usage",
       *coveringKeys({ author, value }, set) {
         if (value.kind === "usage" || value.kind === "decision") yield* new Set(decisionsIn(set).map(({ key }) => key));
-        if (!isTransfer(value)) return;
+        if (!namesOwner(value)) return;
         const longest = value.prefix.prefixLength - (value.kind === "token" ? 1 : 0);
         for (let prefixLength = 0; prefixLength <= longest; prefixLength++) {
           const prefix = { address: networkOf({ address: value.prefix.address, prefixLength }), prefixLength };
@@ -127,7 +127,7 @@ export function ringKind(genesis: Genesis, authority: Authority): RecordKind<Rin
       },
       isCovered,
     },
-    // The admins' tokens and seals share one limit. A gift always counts against its author's own limit, even if the
+    // The admins' tokens and seals share one limit. A transfer always counts against its author's own limit, even if the
     // author is a dismissed admin.
     limit: ({ author, value }) => {
       if (value.kind === "decision") return decisionsLimit;
@@ -151,7 +151,7 @@ export function ringKind(genesis: Genesis, authority: Authority): RecordKind<Rin
 function removes(newer: RingRecord, older: RingRecord): boolean {
   const { value } = older;
   if (newer.value.kind === "token")
-    return isTransfer(value) && covers(rangeOfCidr(newer.value.prefix), rangeOfCidr(value.prefix));
+    return namesOwner(value) && covers(rangeOfCidr(newer.value.prefix), rangeOfCidr(value.prefix));
   if (newer.value.kind !== "decision") return false;
   if (value.kind === "usage") return older.epoch < firstValidEpoch(newer, ownerId(older.author));
   if (value.kind !== "decision") return false;
@@ -168,7 +168,7 @@ function isCovered(record: RecordVersion, set: RecordSet<RingContent>): boolean 
     return decisionsIn(set).some(
       (decision) => isNewer(decision) && record.epoch < firstValidEpoch(decision, ownerId(first as PeerKey)),
     );
-  if (kind !== "token" && kind !== "gift") return false;
+  if (kind !== "token" && kind !== "transfer") return false;
   for (let prefixLength = 0; prefixLength <= Math.min(32, Number(second)); prefixLength++) {
     const address = networkOf({ address: Number(first), prefixLength });
     if (set.at(`token/${address}/${prefixLength}`).some(isNewer)) return true;
@@ -193,10 +193,10 @@ function mayWrite(authority: Authority, record: RingRecord, set: RecordSet<RingC
   if (value.kind === "seal") return authority.isAdmin(author);
   if (value.kind === "usage") return authority.wasMember(author);
   const isStored = set.at(key).some((stored) => stored.id === id);
-  if (value.kind === "gift") {
+  if (value.kind === "transfer") {
     // A transfer to a peer that was never a member would take the addresses out of the mesh.
     if (authority.wasMember(author) && authority.wasMember(value.owner)) return true;
-    // No other host accepts a gift from or to a forgotten host, so keeping it would split the ring for ever.
+    // No other host accepts a transfer from or to a forgotten host, so keeping it would split the ring for ever.
     if ([author, value.owner].some((peer) => authority.missedDepartureOf?.(peer))) return false;
     // A stored record says who owns addresses, so it outlasts its host's admission, as when the recovery key changes.
     // But after a dismissal the successor has the last word: hosts that it has not adopted own nothing.
@@ -222,9 +222,9 @@ export function isSealed(authority: Authority, set: RecordSet<RingContent>, id: 
     .some((admin) => set.at(`seal/${admin}`).some(({ value }) => value.kind === "seal" && value.ids.has(id)));
 }
 
-/** Whether the record is a token or a gift, the two kinds that name the owner of a prefix. */
-export function isTransfer(value: RingContent): value is RingToken | Gift {
-  return value.kind === "token" || value.kind === "gift";
+/** Whether the record is a token or a transfer, the two kinds that name the owner of a prefix. */
+export function namesOwner(value: RingContent): value is RingToken | Transfer {
+  return value.kind === "token" || value.kind === "transfer";
 }
 
 /** Returns the key of a record in the record set. `epoch` matters only for a decision. */
@@ -232,8 +232,8 @@ export function ringRecordKey(author: PeerKey, content: RingContent, epoch = 0):
   switch (content.kind) {
     case "token":
       return `token/${content.prefix.address}/${content.prefix.prefixLength}`;
-    case "gift":
-      return `gift/${content.prefix.address}/${content.prefix.prefixLength}/${author}`;
+    case "transfer":
+      return `transfer/${content.prefix.address}/${content.prefix.prefixLength}/${author}`;
     case "usage":
     case "seal":
       return `${content.kind}/${author}`;
@@ -260,8 +260,8 @@ function read(
   const value = decodeContent(bytes);
   if (value === undefined) return failed("content");
   if (version < 1) return failed("version");
-  if (isTransfer(value) && !covers(genesis.range, rangeOfCidr(value.prefix))) return failed("token-outside-range");
-  if (value.kind === "gift" && version % versionStep !== 0) return failed("gift-version");
+  if (namesOwner(value) && !covers(genesis.range, rangeOfCidr(value.prefix))) return failed("token-outside-range");
+  if (value.kind === "transfer" && version % versionStep !== 0) return failed("transfer-version");
   if (value.kind === "decision" && (epoch < 1 || version !== 1)) return failed("decision-number");
   return ok({ key: ringRecordKey(author, value, epoch), value });
 }
@@ -271,14 +271,14 @@ export function encodeContent(content: RingContent): Uint8Array {
 }
 
 function fieldsOf(content: RingContent): object {
-  if (isTransfer(content)) return { ...content.prefix, owner: keyBytes(content.owner) };
+  if (namesOwner(content)) return { ...content.prefix, owner: keyBytes(content.owner) };
   if (content.kind === "usage") return content;
   if (content.kind === "seal") return { ids: fromHex([...content.ids].toSorted().join("")) };
   const entries = Array.from(content.owners, ([id, since]) => id + hex8(since));
   return { owners: fromHex(entries.toSorted().join("")) };
 }
 
-const transfer = <Kind extends "token" | "gift">(kind: Kind) =>
+const ownerRecord = <Kind extends "token" | "transfer">(kind: Kind) =>
   v.pipe(
     v.object({ address: v.number(), prefixLength: numberIn(0, 32), owner: keyField }),
     v.check((prefix) => networkOf(prefix) === prefix.address),
@@ -294,8 +294,8 @@ const blocks = v.pipe(
 );
 
 const contents = {
-  token: transfer("token"),
-  gift: transfer("gift"),
+  token: ownerRecord("token"),
+  transfer: ownerRecord("transfer"),
   usage: caseOf("usage", { blocks, floating: floatingAddresses, borrowed: floatingAddresses }),
   decision: caseOf("decision", { owners: v.pipe(anyBytes, v.transform(ownersIn)) }),
   seal: caseOf("seal", { ids: v.pipe(anyBytes, v.transform(idsIn)) }),

@@ -34,7 +34,7 @@ import {
   blockSize,
   crowdedRecords,
   encodeContent,
-  isTransfer,
+  namesOwner,
   type RingContent,
   type RingRecord,
   ringKindName,
@@ -167,7 +167,7 @@ export class Replica {
       const { claims } = ring.ownership;
       const changes = ring.reviewAuthors();
       const lost = mergeRanges(
-        changes.removed.flatMap(({ value }) => (isTransfer(value) ? rangeOfCidr(value.prefix) : [])),
+        changes.removed.flatMap(({ value }) => (namesOwner(value) ? rangeOfCidr(value.prefix) : [])),
       );
       if (lost.length > 0)
         this.voided = [...claims.filter((claim) => overlapping(lost, claim).length > 0), ...this.voided];
@@ -235,10 +235,10 @@ export class Replica {
     epoch = 0,
     claims: RingOwnership["claims"] = this.ring?.ownership.claims ?? [],
   ): Uint8Array {
-    const proof = (this.ownership?.provenGifts ?? []).filter(
-      ({ value }) => isTransfer(value) && ranges.some((range) => overlaps(range, rangeOfCidr(value.prefix))),
+    const proof = (this.ownership?.provenTransfers ?? []).filter(
+      ({ value }) => namesOwner(value) && ranges.some((range) => overlaps(range, rangeOfCidr(value.prefix))),
     );
-    const kind = this.#isAdmin ? "token" : "gift";
+    const kind = this.#isAdmin ? "token" : "transfer";
     const records = ranges.flatMap(alignedBlocks).flatMap((prefix) => {
       const before = overlapping(claims, rangeOfCidr(prefix)).toSorted(compareClaimAge).at(-1);
       const order =
@@ -320,7 +320,7 @@ export class Replica {
     if (!ownership) return [];
     if (this.#confirmed?.ownership !== ownership) {
       const claims = ownership.claims.filter(
-        ({ owners, gift }) => !gift && owners.length === 1 && owners[0] === identity.key,
+        ({ owners, transfer }) => !transfer && owners.length === 1 && owners[0] === identity.key,
       );
       this.#confirmed = { ownership, ranges: mergeRanges(claims.map(({ start, end }) => ({ start, end }))) };
     }
@@ -339,7 +339,7 @@ export class Replica {
 function concernsOnlyOthers(self: PeerKey, { added, removed }: RecordChanges<RingContent>): boolean {
   const olderUsages = new Map(removed.filter(({ value }) => value.kind === "usage").map((old) => [old.author, old]));
   const isOfOthers = (record: RingRecord) =>
-    isTransfer(record.value)
+    namesOwner(record.value)
       ? record.value.owner !== self
       : differsOnlyInBlocks(record, olderUsages.get(record.author));
   return added.length > 0 && added.every((record) => record.author !== self && isOfOthers(record));

@@ -1,4 +1,4 @@
-/** The ring and its admins: the founder, gifts with and without an admin, and ejected hosts. */
+/** The ring and its admins: the founder, transfers with and without an admin, and ejected hosts. */
 import { expect, test } from "vitest";
 import { standInCrypto } from "../crypto/testing/stand-in.ts";
 import { envelopeBytes } from "../gossip/signed-record.ts";
@@ -17,7 +17,7 @@ function checkWhole(world: World): void {
   expect(sizeOf(status?.parts().filter(({ owner }) => owner !== undefined) ?? [])).toBe(256);
 }
 
-test("hosts give addresses while no admin is there, and an admin confirms the gifts when it is back", () => {
+test("hosts give addresses while no admin is there, and an admin confirms the transfers when it is back", () => {
   const world = started(4, small);
   allocated(world, 1, "c");
   world.partition([0, 1, 1, 1]);
@@ -77,7 +77,7 @@ test("the decisions of two separated admins both stay, until the next decision r
  * Node 2 gives node 3 a block while the admins 0 and 1 are off. Then node 2 is lost, and both admins start while node 3 is out
  * of reach: node 0 with its ring, and node 1 as a new machine.
  */
-function withUnknownGift(): World {
+function withUnknownTransfer(): World {
   const world = new World(1, standInCrypto, 4, () => ({ range: small }));
   world.roles.appointed.add(world.keyOf(1));
   for (const index of [0, 2, 3]) world.start(world.node(index));
@@ -98,7 +98,7 @@ test.each([
   ["was launched again", 0],
   ["has just joined", 1],
 ])("an admin that %s takes no addresses until every member has answered", (_, admin) => {
-  const world = withUnknownGift();
+  const world = withUnknownTransfer();
   const given = ownedBy(world, 3, 3);
   expect(awaitedBy(world, admin)).toEqual([]);
   takeOver(world, admin, 2);
@@ -112,7 +112,7 @@ test.each([
 });
 
 test("a takeover waits no longer for a member that is ejected too", () => {
-  const world = withUnknownGift();
+  const world = withUnknownTransfer();
   takeOver(world, 0, 2);
   expect(awaitedBy(world, 0)).toEqual([world.keyOf(3)]);
   takeOver(world, 0, 3);
@@ -120,7 +120,7 @@ test("a takeover waits no longer for a member that is ejected too", () => {
 });
 
 test("a host keeps its addresses if its ejection is undone while the takeover waits", () => {
-  const world = withUnknownGift();
+  const world = withUnknownTransfer();
   takeOver(world, 0, 2);
   world.roles.ejected.clear();
   world.step(world.node(0), { kind: "members-changed" });

@@ -1,10 +1,10 @@
 /**
  * An admin's work on the ring: it confirms transfers of addresses, and takes over the addresses of ejected hosts.
  *
- * A member transfers addresses by a record called a gift (ownership.ts). The present admin with the lowest key confirms
- * each gift by a token, an admin's record, with the same owner and a slightly higher version, which no later gift can
- * have. So a confirmation never competes with the owner's next gift, the giver can no longer contradict its gift, and
- * the token replaces the gift. Tokens of dismissed admins are confirmed in the same way.
+ * A member gives addresses away by a transfer record (ownership.ts). The present admin with the lowest key confirms
+ * each transfer by a token, an admin's record, with the same owner and a slightly higher version, which no later transfer can
+ * have. So a confirmation never competes with the owner's next transfer, the giver can no longer contradict its transfer, and
+ * the token replaces the transfer. Tokens of dismissed admins are confirmed in the same way.
  *
  * A dismissed admin keeps its key, and could sign more records. So its successor writes a seal, which lists the
  * dismissed admin's records that stay valid (record.ts).
@@ -26,7 +26,7 @@ import {
   firstValidEpoch,
   isAdminOnlyContent,
   isSealed,
-  isTransfer,
+  namesOwner,
   ownerId,
   type RingContent,
   type RingDecision,
@@ -209,15 +209,17 @@ export class RingAdmin {
         !authority.isAdmin(author) &&
         overlapping(ownership.disputes, rangeOfCidr(value.prefix)).length === 0,
     );
-    const confirmed = [...tokens, ...ownership.provenGifts].flatMap(({ author, value, epoch, version }) =>
-      isTransfer(value) && (version + 1) % versionStep > 0
+    const confirmed = [...tokens, ...ownership.provenTransfers].flatMap(({ author, value, epoch, version }) =>
+      namesOwner(value) && (version + 1) % versionStep > 0
         ? [{ content: { ...value, kind: "token" } as const, epoch, version: version + 1, author }]
         : [],
     );
     // The receiver uses the valid part of a transfer, even if the rest is void or disputed. Confirm that part, or the
     // giver could revoke it.
-    const proven = new Set(ownership.provenGifts);
-    const unconfirmed = ownership.claims.filter(({ owners, gift }) => owners.length === 1 && gift && !proven.has(gift));
+    const proven = new Set(ownership.provenTransfers);
+    const unconfirmed = ownership.claims.filter(
+      ({ owners, transfer }) => owners.length === 1 && transfer && !proven.has(transfer),
+    );
     const parts = unconfirmed.flatMap((claim) =>
       alignedBlocks(claim).map((prefix) => ({
         content: { kind: "token", prefix, owner: claim.owners[0] as PeerKey } as const,

@@ -56,8 +56,8 @@ export function ringChannel(ringNow: () => Ring | undefined): ChannelState {
       // Answer a host of another mesh with only our mesh id. That host then sends its genesis (its mesh's founding
       // values).
       if (isOfOtherMesh(ring, remote)) return remote.length > idLength ? withId(ring, none) : undefined;
-      const question = ring.records.channelState.refine?.(remote.subarray(idLength));
-      return question && withId(ring, question);
+      const query = ring.records.channelState.refine?.(remote.subarray(idLength));
+      return query && withId(ring, query);
     },
   };
 }

@@ -44,7 +44,7 @@ const token = {
 type Facts = typeof token;
 
 function contentOf({ kind, owner, prefix, ids }: Facts): RingContent {
-  if (kind === "token" || kind === "gift") return { kind, prefix: cidr(prefix), owner: hosts[owner].key };
+  if (kind === "token" || kind === "transfer") return { kind, prefix: cidr(prefix), owner: hosts[owner].key };
   if (kind === "usage") return { kind, blocks: [], floating: [], borrowed: [] };
   return kind === "seal" ? { kind, ids: new Set(ids) } : { kind: "decision", owners: new Map() };
 }
@@ -82,14 +82,20 @@ testVariants("an admin's token enters the ring", enters, token, true, [
   ["version", 1, true],
   ["kind", "garbage", false],
 ]);
-testVariants("a member's gift enters", enters, { ...token, kind: "gift", author: "member", owner: "admin" }, true, [
-  ["author", "stranger", false],
-  ["owner", "stranger", false],
-  ["prefix", "10.33.1.0/24", false],
-  ["version", versionStep + 1, false],
-  ["kind", "usage", true],
-  ["kind", "seal", false],
-]);
+testVariants(
+  "a member's transfer enters",
+  enters,
+  { ...token, kind: "transfer", author: "member", owner: "admin" },
+  true,
+  [
+    ["author", "stranger", false],
+    ["owner", "stranger", false],
+    ["prefix", "10.33.1.0/24", false],
+    ["version", versionStep + 1, false],
+    ["kind", "usage", true],
+    ["kind", "seal", false],
+  ],
+);
 testVariants("an admin's decision enters", enters, { ...token, kind: "decision", version: 1 }, true, [
   ["author", "member", false],
   ["epoch", 0, false],
@@ -97,15 +103,15 @@ testVariants("an admin's decision enters", enters, { ...token, kind: "decision",
   ["kind", "seal", true],
 ]);
 
-test("a stored gift stays when a new recovery key does not know its author, and no other one enters", () => {
+test("a stored transfer stays when a new recovery key does not know its author, and no other one enters", () => {
   const { roles, set, offer, has } = ring();
-  const gift = { ...token, kind: "gift", author: "member", owner: "admin" } as const;
-  const later = { ...gift, version: 2 * versionStep };
-  offer(gift);
+  const transfer = { ...token, kind: "transfer", author: "member", owner: "admin" } as const;
+  const later = { ...transfer, version: 2 * versionStep };
+  offer(transfer);
   roles.admitted.delete(hosts.member.key);
   set.reviewAuthors();
   offer(later);
-  expect([has(gift), has(later)]).toEqual([true, false]);
+  expect([has(transfer), has(later)]).toEqual([true, false]);
 });
 
 test.each(["at once", "after waiting for its author's appointment"])("an older token does not return %s", (when) => {
@@ -154,12 +160,12 @@ testVariants(
 const replaces = (base: Facts) => (facts: Facts) =>
   ringRecordKey(hosts[facts.author].key, contentOf(facts)) === ringRecordKey(hosts[base.author].key, contentOf(base));
 
-for (const kind of ["token", "gift"] as const)
+for (const kind of ["token", "transfer"] as const)
   testVariants(`a ${kind} replaces one for the same prefix`, replaces({ ...token, kind }), { ...token, kind }, true, [
     ["prefix", "10.32.2.0/24", false],
     ["prefix", "10.32.1.0/25", false],
     ["owner", "admin", true],
-    // A member must not displace another member's gift.
+    // A member must not displace another member's transfer.
     ["author", "member", kind === "token"],
   ]);
 

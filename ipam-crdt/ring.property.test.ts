@@ -173,6 +173,6 @@ test("a ring has at least a version of a record exactly if merging that record w
 
 test("a malformed key from another host names no record of the ring", () => {
   const ring = ringOf([]);
-  for (const key of ["token", "token/x/y", "gift/1/1e9", "token/-1/Infinity", "usage", "/"])
+  for (const key of ["token", "token/x/y", "transfer/1/1e9", "token/-1/Infinity", "usage", "/"])
     expect(ring.records.hasAtLeast({ key, epoch: 0, version: 0 })).toBe(false);
 });

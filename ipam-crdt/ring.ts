@@ -14,7 +14,7 @@ import { computeOwnership, type RingOwnership } from "./ownership.ts";
 import {
   decisionsIn,
   encodeContent,
-  isTransfer,
+  namesOwner,
   type RingContent,
   ringKind,
   ringRecordKey,
@@ -67,7 +67,7 @@ export class Ring {
   get ownership(): RingOwnership {
     this.#ownership ??= computeOwnership(
       this.genesis,
-      [...this.records.records()].filter(({ value }) => isTransfer(value)),
+      [...this.records.records()].filter(({ value }) => namesOwner(value)),
     );
     return this.#ownership;
   }

@@ -2,10 +2,10 @@
  * Asks other hosts for addresses when this host has none left. There is one search for each wanted range. It asks the
  * peer with the most free space, then the next, until a peer donates. After two refusals it asks more and more peers at
  * once, up to `askedMax`, so that a full mesh is known to be full within a second. A peer that is silent for
- * `hesitationMs` does not delay the search. Like a busy peer, it may be asked again after `answerMs`.
+ * `candidateTimeoutMs` does not delay the search. Like a busy peer, it may be asked again after `answerMs`.
  *
  * When all present peers have refused, a search ends without space:
- *   - after `patienceMs` if a peer was busy or silent, or if a single address of an unreachable owner is wanted;
+ *   - after `timeoutMs` if a peer was busy or silent, or if a single address of an unreachable owner is wanted;
  *   - after `absentMs` if peers with free space are unreachable, because they may come back;
  *   - otherwise at once.
  * The outcome names the peers that could not be asked. Cost: O(donors) per call.
@@ -16,9 +16,9 @@ import { type Millis, never } from "../base/time.ts";
 import type { IpamOutbox } from "./outbox.ts";
 
 const answerMs: Millis = 2_000;
-const hesitationMs: Millis = 250;
+const candidateTimeoutMs: Millis = 250;
 const absentMs: Millis = 800;
-const patienceMs: Millis = 8_000;
+const timeoutMs: Millis = 8_000;
 const againMs: Millis = 1_000;
 /** The maximum number of unanswered requests in one search. */
 const askedMax = 32;
@@ -59,7 +59,7 @@ interface Search {
   readonly startedAt: Millis;
   readonly tried: Set<PeerKey>;
   /** The peers that were busy or did not answer, and may be asked again. */
-  readonly hopeful: Set<PeerKey>;
+  readonly retryable: Set<PeerKey>;
   /** The requests that are not answered yet, by their number. */
   readonly asked: Map<number, { readonly to: PeerKey; readonly hesitatesAt: Millis; readonly until: Millis }>;
   inUse: { readonly peer: PeerKey; readonly holder: string } | undefined;
@@ -97,7 +97,7 @@ export class SpaceRequests {
     for (const [number, { to, until }] of search.asked) {
       if (now < until) continue;
       search.asked.delete(number);
-      search.hopeful.add(to);
+      search.retryable.add(to);
     }
     if (now >= search.againAt) again(search);
     this.#askMore(now, search, wanted, donors, meshId);
@@ -107,13 +107,13 @@ export class SpaceRequests {
       return { kind: "in-use", ...search.inUse };
     }
     const absent = donors.filter(({ free, present }) => !present && free > 0).map((donor) => donor.key);
-    const until = search.startedAt + patienceFor(search, wanted, absent, this.#outbox.roundTripMs);
+    const until = search.startedAt + timeoutFor(search, wanted, absent, this.#outbox.roundTripMs);
     if (now < until) {
       search.againAt = Math.min(search.againAt, now + againMs, until);
       return searching;
     }
     this.#searches.delete(key);
-    return { kind: "denied", absent, silent: [...search.hopeful] };
+    return { kind: "denied", absent, silent: [...search.retryable] };
   }
 
   #askMore(now: Millis, search: Search, wanted: WantedSpace, donors: readonly Donor[], meshId: Uint8Array): void {
@@ -125,7 +125,7 @@ export class SpaceRequests {
       .filter(({ key, free, present }) => present && free > 0 && !search.tried.has(key))
       .toSorted((a, b) => b.free - a.free || (a.key < b.key ? -1 : 1))
       .slice(0, room);
-    const hesitatesAt = now + hesitationMs;
+    const hesitatesAt = now + candidateTimeoutMs;
     const until = now + answerMs + this.#outbox.roundTripMs;
     for (const { key: to } of next) {
       const number = ++this.#number;
@@ -141,7 +141,7 @@ export class SpaceRequests {
       if (search.asked.get(number)?.to !== from) continue;
       search.asked.delete(number);
       if (answer.inUse) search.inUse = { peer: from, holder: answer.holder };
-      if (answer.busy) search.hopeful.add(from);
+      if (answer.busy) search.retryable.add(from);
       if (answer.gave) search.tried.delete(from);
       else search.refused++;
       return true;
@@ -171,7 +171,7 @@ export class SpaceRequests {
     const search: Search = {
       startedAt: now,
       tried: new Set(),
-      hopeful: new Set(),
+      retryable: new Set(),
       asked: new Map(),
       inUse: undefined,
       refused: 0,
@@ -187,8 +187,8 @@ export class SpaceRequests {
 /** Returns when the search must next be advanced without any input: the earliest deadline that is not handled yet. */
 function dueAt(search: Search): Millis {
   let at = search.asked.size === 0 ? search.againAt : never;
-  for (const question of search.asked.values()) {
-    at = Math.min(at, search.lookedAt < question.hesitatesAt ? question.hesitatesAt : question.until);
+  for (const query of search.asked.values()) {
+    at = Math.min(at, search.lookedAt < query.hesitatesAt ? query.hesitatesAt : query.until);
   }
   return at;
 }
@@ -196,23 +196,23 @@ function dueAt(search: Search): Millis {
 /** Returns the time by which a waiting request must have advanced the search. After that the search is abandoned. */
 function endOf({ asked, againAt }: Search): Millis {
   let at = asked.size === 0 ? againAt : never;
-  for (const question of asked.values()) at = Math.min(at, question.until);
+  for (const query of asked.values()) at = Math.min(at, query.until);
   return at;
 }
 
 function again(search: Search): void {
-  for (const peer of search.hopeful) search.tried.delete(peer);
-  search.hopeful.clear();
+  for (const peer of search.retryable) search.tried.delete(peer);
+  search.retryable.clear();
   search.againAt = never;
 }
 
-function patienceFor(
-  { hopeful }: Search,
+function timeoutFor(
+  { retryable }: Search,
   { prefixLength }: Cidr,
   absent: readonly PeerKey[],
   roundTripMs: Millis,
 ): Millis {
-  if (hopeful.size > 0) return patienceMs + 2 * roundTripMs;
+  if (retryable.size > 0) return timeoutMs + 2 * roundTripMs;
   if (absent.length === 0) return 0;
-  return prefixLength === 32 ? patienceMs : absentMs;
+  return prefixLength === 32 ? timeoutMs : absentMs;
 }

@@ -10,15 +10,15 @@ const present = new Set([self, peer]);
 
 /** Questions to `peer` from `from` to `until`, each at its wake. */
 function asked(storeCheck: StoreCheck, from: number, until: number): { at: number; number: number }[] {
-  const questions: { at: number; number: number }[] = [];
+  const queries: { at: number; number: number }[] = [];
   for (let now = from; now <= until; now = Math.max(now + 1, storeCheck.wakeAt())) {
     storeCheck.advance(now);
-    for (const { to, number } of storeCheck.questions(now, present, self)) {
+    for (const { to, number } of storeCheck.queries(now, present, self)) {
       expect(to).toBe(peer);
-      questions.push({ at: now, number });
+      queries.push({ at: now, number });
     }
   }
-  return questions;
+  return queries;
 }
 
 describe("a question about our record", () => {
@@ -80,13 +80,13 @@ it("asks each of 1,000 members once, and looks at only a few members for each an
   const storeCheck = new StoreCheck(seededRandom(1), () => members);
   storeCheck.begin(0);
   storeCheck.beCautious();
-  const questions = [...storeCheck.questions(0, all, self)];
-  for (const { to, number } of questions) {
+  const queries = [...storeCheck.queries(0, all, self)];
+  for (const { to, number } of queries) {
     storeCheck.answered(0, to, { number, part: 0, more: false }, true);
     storeCheck.advance(0);
-    questions.push(...storeCheck.questions(0, all, self));
+    queries.push(...storeCheck.queries(0, all, self));
   }
-  expect(questions.map(({ to }) => to)).toEqual(members);
+  expect(queries.map(({ to }) => to)).toEqual(members);
   expect(storeCheck.isCautious).toBe(false);
   expect(lookUps.mock.calls.length).toBeLessThan(20 * members.length);
 });

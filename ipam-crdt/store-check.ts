@@ -5,7 +5,7 @@
  * have arrived.
  *
  * One answer from a peer with a ring is enough, once all other asked peers have answered or `stragglersMs` has passed.
- * Without an answer in `patienceMs` the router continues as `unconfirmed`, and still asks peers that come later. A
+ * Without an answer in `timeoutMs` the router continues as `unconfirmed`, and still asks peers that come later. A
  * router that knows no other host does not ask. So the check needs one reachable neighbour that has the newer records.
  *
  * The only host with the newer records may be down, and the check does not wait for it. So a router that was launched
@@ -26,7 +26,7 @@ import { setLatest } from "../base/maps.ts";
 import type { Random } from "../base/random.ts";
 import { type Millis, never } from "../base/time.ts";
 
-const patienceMs: Millis = 10_000;
+const timeoutMs: Millis = 10_000;
 const stragglersMs: Millis = 2_000;
 const askedMax = 8;
 /**
@@ -55,7 +55,7 @@ interface Parts {
   count: number | undefined;
 }
 
-interface Question {
+interface Query {
   /**
    * The answers by the request's sequence number. Each repeated request has a new number, because it carries a newer
    * digest of our ring, so that the parts of its answer differ.
@@ -79,7 +79,7 @@ export class StoreCheck {
   /** The last question's number. It starts at random, so that a replayed answer to an earlier launch does not count. */
   #number: number;
   /** The question to each peer; answered ones are kept until the store is confirmed, so that no peer is asked twice. */
-  #asked = new Map<PeerKey, Question>();
+  #asked = new Map<PeerKey, Query>();
 
   /** The peers that have answered since the check last started, even if they are absent now. */
   #answered = new Set<PeerKey>();
@@ -175,7 +175,7 @@ export class StoreCheck {
     const again = minOf(open.map(({ againAt }) => againAt));
     if (this.#isOver) return again;
     const last = this.#firstAnswerAt === undefined ? never : this.#firstAnswerAt + this.#stragglersMs;
-    return Math.min(this.#startedAt + this.#patienceMs, last, again);
+    return Math.min(this.#startedAt + this.#timeoutMs, last, again);
   }
 
   begin(now: Millis): void {
@@ -204,7 +204,7 @@ export class StoreCheck {
   }
 
   /** The peers to ask now, with the number of the question. */
-  questions(
+  queries(
     now: Millis,
     present: ReadonlySet<PeerKey>,
     self: PeerKey,
@@ -212,7 +212,7 @@ export class StoreCheck {
     const toAsk = this.#state === "confirmed" ? this.#awaited : present;
     for (const key of this.#asked.keys()) if (!present.has(key) || !toAsk?.has(key)) this.#asked.delete(key);
     if (this.#fenced || !toAsk) return [];
-    const questions: { to: PeerKey; number: number }[] = [];
+    const queries: { to: PeerKey; number: number }[] = [];
     let unvisited = this.#asked.size;
     for (const to of toAsk) {
       // Stop early. This method runs after each answer, so walking through all members each time would cost O(members²)
@@ -220,33 +220,33 @@ export class StoreCheck {
       if (unvisited === 0 && this.#asked.size >= askedMax) break;
       if (this.#asked.has(to)) unvisited--;
       if (to === self || !present.has(to)) continue;
-      const question = this.#asked.get(to) ?? this.#newQuestion(now);
-      if (!question || question.answer === "ring" || now < question.againAt) continue;
-      this.#asked.set(to, question);
-      question.againAt = now + question.pause;
-      question.pause = Math.min(2 * question.pause, pauseMaxMs);
-      questions.push({ to, number: this.#repeat(question) });
+      const query = this.#asked.get(to) ?? this.#newQuery(now);
+      if (!query || query.answer === "ring" || now < query.againAt) continue;
+      this.#asked.set(to, query);
+      query.againAt = now + query.pause;
+      query.pause = Math.min(2 * query.pause, pauseMaxMs);
+      queries.push({ to, number: this.#repeat(query) });
     }
-    return questions;
+    return queries;
   }
 
   /** How long to wait for the first answer. It allows extra round trips for the connection and the topology. */
-  get #patienceMs(): Millis {
-    return patienceMs + 3 * this.roundTripMs;
+  get #timeoutMs(): Millis {
+    return timeoutMs + 3 * this.roundTripMs;
   }
 
   get #stragglersMs(): Millis {
     return stragglersMs + this.roundTripMs;
   }
 
-  #newQuestion(now: Millis): Question | undefined {
+  #newQuery(now: Millis): Query | undefined {
     if (this.#asked.size >= askedMax) return undefined;
     return { answers: new Map(), againAt: now, pause: pauseMinMs, answer: "none" };
   }
 
-  #repeat(question: Question): number {
+  #repeat(query: Query): number {
     this.#number++;
-    setLatest(question.answers, this.#number, { came: new Set<number>(), count: undefined }, repeatsMax);
+    setLatest(query.answers, this.#number, { came: new Set<number>(), count: undefined }, repeatsMax);
     return this.#number;
   }
 
@@ -275,7 +275,7 @@ export class StoreCheck {
       const waits = [...this.#asked.values()].some(({ answer }) => answer === "none");
       if (answered && (!waits || now >= (this.#firstAnswerAt as Millis) + this.#stragglersMs))
         this.#state = "confirmed";
-      else if (now >= this.#startedAt + this.#patienceMs) this.#state = answered ? "confirmed" : "unconfirmed";
+      else if (now >= this.#startedAt + this.#timeoutMs) this.#state = answered ? "confirmed" : "unconfirmed";
     }
     if (this.mayGive && this.#awaited?.size === 0 && !this.#wasAlone) this.#awaited = undefined;
     return this.#state !== before;

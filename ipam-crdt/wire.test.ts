@@ -45,7 +45,7 @@ const messages: readonly KnownMessage[] = [
     holder: "",
   },
   { kind: "space-answer", number: 6, records: none, inUse: true, busy: true, holder: "" },
-  { kind: "record-question", number: 1, digest: Uint8Array.of(2, 0) },
+  { kind: "record-query", number: 1, digest: Uint8Array.of(2, 0) },
   {
     kind: "record-answer",
     number: 1,
@@ -71,7 +71,7 @@ const messages: readonly KnownMessage[] = [
 
 const contents: readonly RingContent[] = [
   { kind: "token", prefix: { address: 0x0a090080, prefixLength: 26 }, owner: key(0x22) },
-  { kind: "gift", prefix: { address: 0x0a090080, prefixLength: 26 }, owner: key(0x22) },
+  { kind: "transfer", prefix: { address: 0x0a090080, prefixLength: 26 }, owner: key(0x22) },
   { kind: "usage", blocks: [{ start: 0x0a090040, usedLow: 0x80000001, usedHigh: 3 }], floating: [], borrowed: [] },
   {
     kind: "usage",
@@ -138,7 +138,7 @@ describe("strange bytes", () => {
   const disk = new MemoryDisk();
   const ring = new Ring(genesis, { crypto, identity, durable: disk }, allAdmins);
   const records = contents.flatMap(
-    (content, i) => ring.write(content, { epoch: i && 1, version: content.kind === "gift" ? 16 : 1 }).added,
+    (content, i) => ring.write(content, { epoch: i && 1, version: content.kind === "transfer" ? 16 : 1 }).added,
   );
   const deltas = [encodeRingDelta({ meshId, genesis: genesis.bytes, records: encodeRecords(records) })];
   const messageBytes = messages.map((message) => encodeIpamMessage(genesis.meshId, message));

@@ -54,7 +54,7 @@ const messages = {
     // The holder is only displayed, so a text that is not safe in a terminal is replaced by an empty one.
     holder: v.fallback(v.pipe(printableUpTo(ownerNameBytesMax), v.regex(/^[\x20-\x7e]*$/)), ""),
   }),
-  recordQuestion: caseOf("record-question", { number, digest: anyBytes }),
+  recordQuery: caseOf("record-query", { number, digest: anyBytes }),
   recordAnswer: caseOf("record-answer", {
     number,
     genesis,

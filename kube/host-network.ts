@@ -51,7 +51,7 @@ export class NodeNetwork {
   #earlier = "";
   #hasWatchFailed = false;
   /** Since when the network has worked although the controller still reports that the router is not ready. */
-  #doubtedSince: Millis | undefined;
+  #reportedUnreadySince: Millis | undefined;
 
   /** `pluginProblem` returns why the CNI plugins are not installed, or "" if they are. */
   constructor(parts: Parts, folders: CniFolders, pluginProblem = () => "") {
@@ -189,9 +189,10 @@ export class NodeNetwork {
     const { server, node, nodes, now, say } = this.#parts;
     const known = nodes.get(node);
     if (this.#works === undefined || known === undefined) return "settled";
-    const isDoubted = this.#works && known.network?.reason === networkReasons.routerNotReady;
-    this.#doubtedSince = isDoubted ? (this.#doubtedSince ?? now()) : undefined;
-    if (this.#doubtedSince !== undefined && now() - this.#doubtedSince < provenAfterMs) return "waiting";
+    const isReportedUnready = this.#works && known.network?.reason === networkReasons.routerNotReady;
+    this.#reportedUnreadySince = isReportedUnready ? (this.#reportedUnreadySince ?? now()) : undefined;
+    if (this.#reportedUnreadySince !== undefined && now() - this.#reportedUnreadySince < provenAfterMs)
+      return "waiting";
     const status = this.#works ? "False" : "True";
     let reason: string = networkReasons.down;
     if (this.#works) reason = networkReasons.works;
@@ -209,7 +210,7 @@ export class NodeNetwork {
       metadata: { annotations: { [meshAddresses]: mesh.join() } },
       status: { conditions: [networkConditionOf(status, reason, message)] },
     });
-    this.#doubtedSince = undefined;
+    this.#reportedUnreadySince = undefined;
     if (!isSaid) say("info", "node-condition-set", { networkUnavailable: status, reason: message });
     return "settled";
   }

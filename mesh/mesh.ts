@@ -371,7 +371,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       case "members-changed":
         this.#dropStrangers();
         this.#known.reviewConfinements();
-        this.#neighbours.judgeWaiting(now);
+        this.#neighbours.reevaluateWaiting(now);
         return;
       case "own-addresses":
         this.#neighbours.sendAddresses(input.addresses);

@@ -32,13 +32,13 @@ const publishPacing = { leastMs: 400, mostMs: 800, mostPerPeerMs: 5 };
 const restoredGraceMs = 30_000;
 /** How long a stale link stays listed after the peer's datapath has fallen silent too. */
 const silentDatapathMs = 5_000;
-const ownSightingsMs = 60_000;
+const ownRecordArrivalsMs = 60_000;
 /**
- * How often within `ownSightingsMs` a newer record of ours may arrive before we assume a twin: another host with our
+ * How often within `ownRecordArrivalsMs` a newer record of ours may arrive before we assume a twin: another host with our
  * identity. The first may be from an earlier launch of this host. We raise our incarnation above each such record, so
  * two more that are newer again must come from a twin.
  */
-const ownSightingsMax = 2;
+const ownRecordArrivalsMax = 2;
 /**
  * A patch applies to this many earlier versions, so a host that missed one patch can still apply the next. Older
  * changes have reached all peers.
@@ -192,10 +192,11 @@ export class OwnRecord {
    */
   heardOwn(now: Millis, record: PeerRecord): boolean {
     if (record.incarnation < this.#incarnation) return false;
-    while (this.#sightings.length > 0 && now - (this.#sightings[0] as Millis) > ownSightingsMs) this.#sightings.shift();
+    while (this.#sightings.length > 0 && now - (this.#sightings[0] as Millis) > ownRecordArrivalsMs)
+      this.#sightings.shift();
     this.#sightings.push(now);
     this.continueAbove(record.incarnation);
-    return this.#sightings.length > ownSightingsMax || this.#fence.cause !== undefined;
+    return this.#sightings.length > ownRecordArrivalsMax || this.#fence.cause !== undefined;
   }
 
   /** Raises our incarnation. Another running host with our identity must answer the new record with a higher one. */

@@ -31,7 +31,7 @@ import type { Egress } from "./egress.ts";
 import type { ConnectionId, HandshakeRefusal, MeshOutput, TransportInput, Trust } from "./mesh-types.ts";
 import { channelOf, HostTls, type HostTlsOptions, type TlsEvents } from "./tls.ts";
 import type { GuardedStream } from "./tls-guard/guarded-stream.ts";
-import { defaultProcessorShare, HandshakeQueue, type ProcessorShare } from "./tls-guard/handshake-queue.ts";
+import { type CpuShare, defaultCpuShare, HandshakeQueue } from "./tls-guard/handshake-queue.ts";
 
 export type TransportOutput = Extract<
   MeshOutput,
@@ -53,9 +53,9 @@ export interface TcpTransportOptions extends HostTlsOptions {
   readonly egress?: Egress;
   /**
    * The share of CPU time for each of the two handshake queues, the strangers' and the members'. The default is
-   * `defaultProcessorShare`.
+   * `defaultCpuShare`.
    */
-  readonly processorShare?: ProcessorShare;
+  readonly cpuShare?: CpuShare;
   /** Called whenever handshakes must wait because their queue has used its share. */
   readonly onHandshakesDelayed?: (queue: "strangers" | "members") => void;
 }
@@ -109,7 +109,7 @@ export class TcpTransport {
     this.#options = options;
     this.#onInput = onInput;
     this.#tls = new HostTls(options);
-    const share = options.processorShare ?? defaultProcessorShare;
+    const share = options.cpuShare ?? defaultCpuShare;
     this.#strangerQueue = new HandshakeQueue(share, () => options.onHandshakesDelayed?.("strangers"));
     this.#memberQueue = new HandshakeQueue(share, () => options.onHandshakesDelayed?.("members"));
   }
@@ -394,14 +394,14 @@ export class TcpTransport {
   }
 
   async #resolve(target: string): Promise<void> {
-    this.#onInput({ kind: "resolved", target, endpoints: await this.#waysTo(target) });
+    this.#onInput({ kind: "resolved", target, endpoints: await this.#dialOptionsTo(target) });
   }
 
   /**
    * Resolves a target to the endpoints to dial, in the order in which to try them.
    * A target without `tls://` is tried directly before the proxy, because few proxies allow a router's own port.
    */
-  async #waysTo(text: string): Promise<readonly DialTarget[]> {
+  async #dialOptionsTo(text: string): Promise<readonly DialTarget[]> {
     const { proxy, defaultPort, egress } = this.#options;
     const target = parseTarget(text, defaultPort);
     if (!target) return [];

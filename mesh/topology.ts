@@ -250,7 +250,7 @@ export class Topology implements ChannelState {
   }
 
   refine(message: Uint8Array): Uint8Array | undefined {
-    return this.#digest.questionFor(message);
+    return this.#digest.queryFor(message);
   }
 
   /** Notes which peers are reachable, removes the records of long unreachable peers, and returns those peers. */

@@ -104,7 +104,7 @@ export class Composition {
   createFeatures(context: ReturnType<Composition["createContext"]>): Features {
     const { config, paths, core, drive, store, cache, platform } = this.#parts;
     const barrier = barrierFeature(context, { core, drive, store, cache });
-    const features = createFeatures(context, { config, paths, drive, questions: barrier }, platform);
+    const features = createFeatures(context, { config, paths, drive, queries: barrier }, platform);
     this.#created = { features: features.list, barrier };
     return features;
   }

@@ -47,7 +47,7 @@ import { withoutDomain } from "../features/dns/answer.ts";
 import { dnsAddressFeature, namesFeature } from "../features/dns/feature.ts";
 import { hostResolverFeature } from "../features/dns/host-resolver.ts";
 import { HostDocker } from "../features/docker/host-docker.ts";
-import type { MeshQuestions } from "../features/enforcement/deps.ts";
+import type { MeshQueries } from "../features/enforcement/deps.ts";
 import { enforcementFeature } from "../features/enforcement/feature.ts";
 import type { Feature, FeatureContext } from "../features/feature.ts";
 import { HostFlows } from "../features/flows/feature.ts";
@@ -106,7 +106,7 @@ interface RouterParts {
   readonly config: RouterConfig;
   readonly paths: RunPaths;
   readonly drive: RouterDrive;
-  readonly questions: MeshQuestions;
+  readonly queries: MeshQueries;
 }
 
 const refusedFreshMs = 1_000;
@@ -114,7 +114,7 @@ const refusedFreshMs = 1_000;
 /** Creates all features. Returns them as an ordered list, and by name those that others use. */
 export function createFeatures(
   context: Omit<FeatureContext, "endpoints"> & { readonly endpoints: EndpointTable },
-  { config, paths, drive, questions }: RouterParts,
+  { config, paths, drive, queries }: RouterParts,
   platform: Platform,
 ) {
   const status = () => drive.status();
@@ -130,13 +130,13 @@ export function createFeatures(
   const lateNodeRole = late.add<NodeRole>("the node role");
   const lateContributions = late.add<readonly Contribution[]>("the models of the packet filter");
 
-  const enforcement = enforcementFeature({ ...context, restrictions: questions.restrictions, ask: questions.ask });
+  const enforcement = enforcementFeature({ ...context, restrictions: queries.restrictions, ask: queries.ask });
   const levels = new FeatureLevels(context, kindOf);
   const decisions = new Decisions({
     ...context,
     contributions: () => lateContributions.get(),
     isEnforcedBy: (host, kind) => levels.readsAll(kind) && enforcement.isEnforcedBy(host, kind),
-    isInUse: (kind) => questions.restrictions[kind].get().length > 0,
+    isInUse: (kind) => queries.restrictions[kind].get().length > 0,
     confirm: (kinds, timeoutMs) => enforcement.ask({ kinds }, timeoutMs),
   });
 
@@ -223,7 +223,7 @@ export function createFeatures(
       enforced: () => lateFlows.get().noteChange(),
     },
     config,
-    platform.restAfterWork,
+    platform.collectGarbageAfterWork,
   );
   latePolicy.set(policy);
   const selectedLabels = new SelectedLabels(context, policy.policies);

@@ -20,7 +20,7 @@ import { type PublishPlatform, realPublishPlatform } from "../features/publish/p
 import { realServicesPlatform, type ServicesPlatform } from "../features/services/platform.ts";
 import { realSourcesPlatform, type SourcesPlatform } from "../features/sources/feature.ts";
 import { type RoutesPlatform, realRoutesPlatform } from "../features/subnet-routes/platform.ts";
-import { restAfterWork } from "./process/heap.ts";
+import { collectGarbageAfterWork } from "./process/heap.ts";
 import { type OverviewPlatform, realOverviewPlatform } from "./status/overview.ts";
 import { bridgeProblem } from "./status/readiness.ts";
 
@@ -46,7 +46,7 @@ export interface Platform {
   /** Describes a problem with the bridge or the TAP device, if there is one. */
   readonly bridgeProblem: () => Promise<string | undefined>;
   /** Collects garbage after work that has allocated much memory. */
-  readonly restAfterWork: () => void;
+  readonly collectGarbageAfterWork: () => void;
 }
 
 export const realPlatform: Platform = {
@@ -69,5 +69,5 @@ export const realPlatform: Platform = {
   services: realServicesPlatform,
   sources: realSourcesPlatform,
   bridgeProblem,
-  restAfterWork,
+  collectGarbageAfterWork,
 };

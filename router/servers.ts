@@ -131,9 +131,9 @@ function cpuSeconds(): number {
 function closeServer(server: Server): Promise<void> {
   return new Promise((resolve) => {
     // Cut off long requests, such as one that waits for the address ring, so that they cannot delay the shutdown.
-    const patience = setTimeout(() => server.closeAllConnections(), 1_000);
+    const closeTimer = setTimeout(() => server.closeAllConnections(), 1_000);
     server.close(() => {
-      clearTimeout(patience);
+      clearTimeout(closeTimer);
       resolve();
     });
     server.closeIdleConnections();

@@ -13,6 +13,7 @@ export const hasHistory = git("rev-parse", "--is-shallow-repository") === "false
  * Its switches have positive names, such as `dns`.
  * It stores the keys that an admin has confirmed as `trusted/KEY/NAME`.
  * Its mesh files have `version: 1`.
+ * Its ring records of members have the key `transfer/...`, and its survey messages are called queries.
  */
 export function previousRelease(): string {
   const tags = git("tag", "--merged=HEAD", "--no-contains=HEAD", "--sort=-version:refname").split("\n");

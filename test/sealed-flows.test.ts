@@ -76,16 +76,16 @@ function read(bytes: Uint8Array) {
 
 test("the admin gets the flows, and the relay cannot read them", () => {
   const [asking, asked] = [routerOf(admin, host), routerOf(host, admin)];
-  const [question] = asking.feed({ kind: "look", once: true });
-  const [answer] = asked.receive(question!);
+  const [query] = asking.feed({ kind: "look", once: true });
+  const [answer] = asked.receive(query!);
   expect(Buffer.from(answer!).includes(ends.from.address)).toBe(false);
   asking.receive(answer!);
   expect(asking.survey.status().descriptions.get(host.key)?.description).toEqual(description);
 });
 
 test("the relay gets no flows by putting its own key into the question", () => {
-  const [question] = routerOf(admin, host).feed({ kind: "look", once: true });
-  const { unicast, signed, message } = read(question!);
+  const [query] = routerOf(admin, host).feed({ kind: "look", once: true });
+  const { unicast, signed, message } = read(query!);
   const { publicKey: key, secretKey } = nacl.box.keyPair();
   const swapped = { ...unicast, payload: encodeSurveyMessage({ ...(message as SurveyQuery), key }) };
   const answersTo = (forged: typeof signed) =>

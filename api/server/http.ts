@@ -30,7 +30,7 @@ const headerBytesMax = 1024 * 1024;
 /** A client of the event stream is disconnected when more than this many bytes wait for it. */
 const unreadBytesMax = 1024 * 1024;
 /** The interval between keep-alive comments in the event stream. */
-const beatMs = 15_000;
+const keepaliveMs = 15_000;
 
 /** Serves the routes that have a handler. Errors without a code go to `onFault`, and the answer is API_INTERNAL. */
 export function createApiServer(handlers: Partial<Handlers>, onFault: (error: unknown) => void): Server {
@@ -134,7 +134,7 @@ function sendEvents(response: ServerResponse, subscribe: Subscribe<{ readonly na
   const stop = subscribe((event) => write(`event: ${event.name}\ndata: ${escapeControls(JSON.stringify(event))}\n\n`));
   // Periodic SSE comments detect connections that broke silently. The first comment tells the client that its
   // subscription is active.
-  const beat = setInterval(() => write(":\n\n"), beatMs);
+  const beat = setInterval(() => write(":\n\n"), keepaliveMs);
   write(":\n\n");
   response.once("close", () => {
     clearInterval(beat);

@@ -63,9 +63,9 @@ export namespace ipam {
         token?: (ipam.Token.$Properties|null);
         usage?: (ipam.Usage.$Properties|null);
         decision?: (ipam.Decision.$Properties|null);
-        gift?: (ipam.Token.$Properties|null);
+        transfer?: (ipam.Token.$Properties|null);
         seal?: (ipam.Seal.$Properties|null);
-        what?: ("token"|"usage"|"decision"|"gift"|"seal");
+        what?: ("token"|"usage"|"decision"|"transfer"|"seal");
         static encode(message: ipam.Record.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): ipam.Record & ipam.Record.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -76,20 +76,20 @@ export namespace ipam {
             token?: (ipam.Token.$Properties|null);
             usage?: (ipam.Usage.$Properties|null);
             decision?: (ipam.Decision.$Properties|null);
-            gift?: (ipam.Token.$Properties|null);
+            transfer?: (ipam.Token.$Properties|null);
             seal?: (ipam.Seal.$Properties|null);
-            what?: ("token"|"usage"|"decision"|"gift"|"seal");
+            what?: ("token"|"usage"|"decision"|"transfer"|"seal");
             $unknowns?: Uint8Array[];
         }
         type $Shape = {
           token?: ipam.Token.$Shape|null;
           usage?: ipam.Usage.$Shape|null;
           decision?: ipam.Decision.$Shape|null;
-          gift?: ipam.Token.$Shape|null;
+          transfer?: ipam.Token.$Shape|null;
           seal?: ipam.Seal.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ what?: undefined; token?: null; usage?: null; decision?: null; gift?: null; seal?: null }|{ what?: "token"; token: ipam.Token.$Shape; usage?: null; decision?: null; gift?: null; seal?: null }|{ what?: "usage"; token?: null; usage: ipam.Usage.$Shape; decision?: null; gift?: null; seal?: null }|{ what?: "decision"; token?: null; usage?: null; decision: ipam.Decision.$Shape; gift?: null; seal?: null }|{ what?: "gift"; token?: null; usage?: null; decision?: null; gift: ipam.Token.$Shape; seal?: null }|{ what?: "seal"; token?: null; usage?: null; decision?: null; gift?: null; seal: ipam.Seal.$Shape })
+          ({ what?: undefined; token?: null; usage?: null; decision?: null; transfer?: null; seal?: null }|{ what?: "token"; token: ipam.Token.$Shape; usage?: null; decision?: null; transfer?: null; seal?: null }|{ what?: "usage"; token?: null; usage: ipam.Usage.$Shape; decision?: null; transfer?: null; seal?: null }|{ what?: "decision"; token?: null; usage?: null; decision: ipam.Decision.$Shape; transfer?: null; seal?: null }|{ what?: "transfer"; token?: null; usage?: null; decision?: null; transfer: ipam.Token.$Shape; seal?: null }|{ what?: "seal"; token?: null; usage?: null; decision?: null; transfer?: null; seal: ipam.Seal.$Shape })
         );
     }
 
@@ -214,11 +214,11 @@ export namespace ipam {
         meshId: Uint8Array;
         spaceRequest?: (ipam.SpaceRequest.$Properties|null);
         spaceAnswer?: (ipam.SpaceAnswer.$Properties|null);
-        recordQuestion?: (ipam.RecordQuestion.$Properties|null);
+        recordQuery?: (ipam.RecordQuery.$Properties|null);
         recordAnswer?: (ipam.RecordAnswer.$Properties|null);
         handOver?: (ipam.HandOver.$Properties|null);
         merged?: (ipam.Merged.$Properties|null);
-        body?: ("spaceRequest"|"spaceAnswer"|"recordQuestion"|"recordAnswer"|"handOver"|"merged");
+        body?: ("spaceRequest"|"spaceAnswer"|"recordQuery"|"recordAnswer"|"handOver"|"merged");
         static encode(message: ipam.Message.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): ipam.Message & ipam.Message.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -229,24 +229,24 @@ export namespace ipam {
             meshId?: (Uint8Array|null);
             spaceRequest?: (ipam.SpaceRequest.$Properties|null);
             spaceAnswer?: (ipam.SpaceAnswer.$Properties|null);
-            recordQuestion?: (ipam.RecordQuestion.$Properties|null);
+            recordQuery?: (ipam.RecordQuery.$Properties|null);
             recordAnswer?: (ipam.RecordAnswer.$Properties|null);
             handOver?: (ipam.HandOver.$Properties|null);
             merged?: (ipam.Merged.$Properties|null);
-            body?: ("spaceRequest"|"spaceAnswer"|"recordQuestion"|"recordAnswer"|"handOver"|"merged");
+            body?: ("spaceRequest"|"spaceAnswer"|"recordQuery"|"recordAnswer"|"handOver"|"merged");
             $unknowns?: Uint8Array[];
         }
         type $Shape = {
           meshId?: Uint8Array|null;
           spaceRequest?: ipam.SpaceRequest.$Shape|null;
           spaceAnswer?: ipam.SpaceAnswer.$Shape|null;
-          recordQuestion?: ipam.RecordQuestion.$Shape|null;
+          recordQuery?: ipam.RecordQuery.$Shape|null;
           recordAnswer?: ipam.RecordAnswer.$Shape|null;
           handOver?: ipam.HandOver.$Shape|null;
           merged?: ipam.Merged.$Shape|null;
           $unknowns?: Uint8Array[];
         } & (
-          ({ body?: undefined; spaceRequest?: null; spaceAnswer?: null; recordQuestion?: null; recordAnswer?: null; handOver?: null; merged?: null }|{ body?: "spaceRequest"; spaceRequest: ipam.SpaceRequest.$Shape; spaceAnswer?: null; recordQuestion?: null; recordAnswer?: null; handOver?: null; merged?: null }|{ body?: "spaceAnswer"; spaceRequest?: null; spaceAnswer: ipam.SpaceAnswer.$Shape; recordQuestion?: null; recordAnswer?: null; handOver?: null; merged?: null }|{ body?: "recordQuestion"; spaceRequest?: null; spaceAnswer?: null; recordQuestion: ipam.RecordQuestion.$Shape; recordAnswer?: null; handOver?: null; merged?: null }|{ body?: "recordAnswer"; spaceRequest?: null; spaceAnswer?: null; recordQuestion?: null; recordAnswer: ipam.RecordAnswer.$Shape; handOver?: null; merged?: null }|{ body?: "handOver"; spaceRequest?: null; spaceAnswer?: null; recordQuestion?: null; recordAnswer?: null; handOver: ipam.HandOver.$Shape; merged?: null }|{ body?: "merged"; spaceRequest?: null; spaceAnswer?: null; recordQuestion?: null; recordAnswer?: null; handOver?: null; merged: ipam.Merged.$Shape })
+          ({ body?: undefined; spaceRequest?: null; spaceAnswer?: null; recordQuery?: null; recordAnswer?: null; handOver?: null; merged?: null }|{ body?: "spaceRequest"; spaceRequest: ipam.SpaceRequest.$Shape; spaceAnswer?: null; recordQuery?: null; recordAnswer?: null; handOver?: null; merged?: null }|{ body?: "spaceAnswer"; spaceRequest?: null; spaceAnswer: ipam.SpaceAnswer.$Shape; recordQuery?: null; recordAnswer?: null; handOver?: null; merged?: null }|{ body?: "recordQuery"; spaceRequest?: null; spaceAnswer?: null; recordQuery: ipam.RecordQuery.$Shape; recordAnswer?: null; handOver?: null; merged?: null }|{ body?: "recordAnswer"; spaceRequest?: null; spaceAnswer?: null; recordQuery?: null; recordAnswer: ipam.RecordAnswer.$Shape; handOver?: null; merged?: null }|{ body?: "handOver"; spaceRequest?: null; spaceAnswer?: null; recordQuery?: null; recordAnswer?: null; handOver: ipam.HandOver.$Shape; merged?: null }|{ body?: "merged"; spaceRequest?: null; spaceAnswer?: null; recordQuery?: null; recordAnswer?: null; handOver?: null; merged: ipam.Merged.$Shape })
         );
     }
 
@@ -304,26 +304,26 @@ export namespace ipam {
         type $Shape = ipam.SpaceAnswer.$Properties;
     }
 
-    interface IRecordQuestion extends ipam.RecordQuestion.$Properties {
+    interface IRecordQuery extends ipam.RecordQuery.$Properties {
     }
 
-    class RecordQuestion {
-        constructor(properties?: ipam.RecordQuestion.$Properties);
+    class RecordQuery {
+        constructor(properties?: ipam.RecordQuery.$Properties);
         $unknowns?: Uint8Array[];
         number: number;
         digest: Uint8Array;
-        static encode(message: ipam.RecordQuestion.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
-        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): ipam.RecordQuestion & ipam.RecordQuestion.$Shape;
+        static encode(message: ipam.RecordQuery.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): ipam.RecordQuery & ipam.RecordQuery.$Shape;
         static getTypeUrl(prefix?: string): string;
     }
 
-    namespace RecordQuestion {
+    namespace RecordQuery {
         interface $Properties {
             number?: (number|null);
             digest?: (Uint8Array|null);
             $unknowns?: Uint8Array[];
         }
-        type $Shape = ipam.RecordQuestion.$Properties;
+        type $Shape = ipam.RecordQuery.$Properties;
     }
 
     interface IRecordAnswer extends ipam.RecordAnswer.$Properties {

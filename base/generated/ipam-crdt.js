@@ -259,13 +259,13 @@ export const ipam = $root.ipam = (() => {
         Record.prototype.token = null;
         Record.prototype.usage = null;
         Record.prototype.decision = null;
-        Record.prototype.gift = null;
+        Record.prototype.transfer = null;
         Record.prototype.seal = null;
 
         let $oneOfFields;
 
         $Object.defineProperty(Record.prototype, "what", {
-            get: $util.oneOfGetter($oneOfFields = ["token", "usage", "decision", "gift", "seal"]),
+            get: $util.oneOfGetter($oneOfFields = ["token", "usage", "decision", "transfer", "seal"]),
             set: $util.oneOfSetter($oneOfFields)
         });
 
@@ -282,8 +282,8 @@ export const ipam = $root.ipam = (() => {
                 $root.ipam.Usage.encode(message.usage, writer.uint32(18).fork(), _depth + 1).ldelim();
             if (message.decision != null && $Object.hasOwnProperty.call(message, "decision"))
                 $root.ipam.Decision.encode(message.decision, writer.uint32(26).fork(), _depth + 1).ldelim();
-            if (message.gift != null && $Object.hasOwnProperty.call(message, "gift"))
-                $root.ipam.Token.encode(message.gift, writer.uint32(34).fork(), _depth + 1).ldelim();
+            if (message.transfer != null && $Object.hasOwnProperty.call(message, "transfer"))
+                $root.ipam.Token.encode(message.transfer, writer.uint32(34).fork(), _depth + 1).ldelim();
             if (message.seal != null && $Object.hasOwnProperty.call(message, "seal"))
                 $root.ipam.Seal.encode(message.seal, writer.uint32(42).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -343,8 +343,8 @@ export const ipam = $root.ipam = (() => {
                 case 4: {
                         if (wireType !== 2)
                             break;
-                        message.gift = $root.ipam.Token.decode(reader, reader.size(), $undefined, _depth + 1, message.gift);
-                        message.what = "gift";
+                        message.transfer = $root.ipam.Token.decode(reader, reader.size(), $undefined, _depth + 1, message.transfer);
+                        message.what = "transfer";
                         continue;
                     }
                 case 5: {
@@ -917,7 +917,7 @@ export const ipam = $root.ipam = (() => {
         Message.prototype.meshId = $util.newBuffer([]);
         Message.prototype.spaceRequest = null;
         Message.prototype.spaceAnswer = null;
-        Message.prototype.recordQuestion = null;
+        Message.prototype.recordQuery = null;
         Message.prototype.recordAnswer = null;
         Message.prototype.handOver = null;
         Message.prototype.merged = null;
@@ -925,7 +925,7 @@ export const ipam = $root.ipam = (() => {
         let $oneOfFields;
 
         $Object.defineProperty(Message.prototype, "body", {
-            get: $util.oneOfGetter($oneOfFields = ["spaceRequest", "spaceAnswer", "recordQuestion", "recordAnswer", "handOver", "merged"]),
+            get: $util.oneOfGetter($oneOfFields = ["spaceRequest", "spaceAnswer", "recordQuery", "recordAnswer", "handOver", "merged"]),
             set: $util.oneOfSetter($oneOfFields)
         });
 
@@ -942,8 +942,8 @@ export const ipam = $root.ipam = (() => {
                 $root.ipam.SpaceRequest.encode(message.spaceRequest, writer.uint32(18).fork(), _depth + 1).ldelim();
             if (message.spaceAnswer != null && $Object.hasOwnProperty.call(message, "spaceAnswer"))
                 $root.ipam.SpaceAnswer.encode(message.spaceAnswer, writer.uint32(26).fork(), _depth + 1).ldelim();
-            if (message.recordQuestion != null && $Object.hasOwnProperty.call(message, "recordQuestion"))
-                $root.ipam.RecordQuestion.encode(message.recordQuestion, writer.uint32(34).fork(), _depth + 1).ldelim();
+            if (message.recordQuery != null && $Object.hasOwnProperty.call(message, "recordQuery"))
+                $root.ipam.RecordQuery.encode(message.recordQuery, writer.uint32(34).fork(), _depth + 1).ldelim();
             if (message.recordAnswer != null && $Object.hasOwnProperty.call(message, "recordAnswer"))
                 $root.ipam.RecordAnswer.encode(message.recordAnswer, writer.uint32(42).fork(), _depth + 1).ldelim();
             if (message.handOver != null && $Object.hasOwnProperty.call(message, "handOver"))
@@ -1009,8 +1009,8 @@ export const ipam = $root.ipam = (() => {
                 case 4: {
                         if (wireType !== 2)
                             break;
-                        message.recordQuestion = $root.ipam.RecordQuestion.decode(reader, reader.size(), $undefined, _depth + 1, message.recordQuestion);
-                        message.body = "recordQuestion";
+                        message.recordQuery = $root.ipam.RecordQuery.decode(reader, reader.size(), $undefined, _depth + 1, message.recordQuery);
+                        message.body = "recordQuery";
                         continue;
                     }
                 case 5: {
@@ -1320,19 +1320,19 @@ export const ipam = $root.ipam = (() => {
         return SpaceAnswer;
     })();
 
-    ipam.RecordQuestion = (function() {
+    ipam.RecordQuery = (function() {
 
-        const RecordQuestion = function (properties) {
+        const RecordQuery = function (properties) {
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
                         this[keys[i]] = properties[keys[i]];
         };
 
-        RecordQuestion.prototype.number = 0;
-        RecordQuestion.prototype.digest = $util.newBuffer([]);
+        RecordQuery.prototype.number = 0;
+        RecordQuery.prototype.digest = $util.newBuffer([]);
 
-        RecordQuestion.encode = function (message, writer, _depth) {
+        RecordQuery.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
             if (_depth === $undefined)
@@ -1349,7 +1349,7 @@ export const ipam = $root.ipam = (() => {
             return writer;
         };
 
-        RecordQuestion.decode = function (reader, length, _end, _depth, _target) {
+        RecordQuery.decode = function (reader, length, _end, _depth, _target) {
             if (!(reader instanceof $Reader))
                 reader = $Reader.create(reader);
             if (_depth === $undefined)
@@ -1366,7 +1366,7 @@ export const ipam = $root.ipam = (() => {
                 length = reader.len;
                 reader.len = end;
             }
-            message = _target || new $root.ipam.RecordQuestion();
+            message = _target || new $root.ipam.RecordQuery();
             while (reader.pos < end) {
                 let start = reader.pos;
                 let tag = reader.tag();
@@ -1411,13 +1411,13 @@ export const ipam = $root.ipam = (() => {
             return message;
         };
 
-        RecordQuestion.getTypeUrl = function(prefix) {
+        RecordQuery.getTypeUrl = function(prefix) {
             if (prefix === $undefined)
                 prefix = "type.googleapis.com";
-            return prefix + "/ipam.RecordQuestion";
+            return prefix + "/ipam.RecordQuery";
         };
 
-        return RecordQuestion;
+        return RecordQuery;
     })();
 
     ipam.RecordAnswer = (function() {

@@ -10,18 +10,18 @@ export namespace weave_survey {
     class Message {
         constructor(properties?: weave_survey.Message.$Properties);
         $unknowns?: Uint8Array[];
-        question?: (weave_survey.Question.$Properties|null);
+        query?: (weave_survey.Query.$Properties|null);
         answer?: (weave_survey.Answer.$Properties|null);
-        pageQuestion?: (weave_survey.PageQuestion.$Properties|null);
+        pageQuery?: (weave_survey.PageQuery.$Properties|null);
         pageAnswer?: (weave_survey.PageAnswer.$Properties|null);
         probe?: (weave_survey.Probe.$Properties|null);
-        settingsQuestion?: (weave_survey.Question.$Properties|null);
+        settingsQuery?: (weave_survey.Query.$Properties|null);
         settingsAnswer?: (weave_survey.PageAnswer.$Properties|null);
-        appliedQuestion?: (weave_survey.AppliedQuestion.$Properties|null);
+        appliedQuery?: (weave_survey.AppliedQuery.$Properties|null);
         appliedAnswer?: (weave_survey.AppliedAnswer.$Properties|null);
-        labelsQuestion?: (weave_survey.LabelsQuestion.$Properties|null);
+        labelsQuery?: (weave_survey.LabelsQuery.$Properties|null);
         labelsAnswer?: (weave_survey.PageAnswer.$Properties|null);
-        factsQuestion?: (weave_survey.PageQuestion.$Properties|null);
+        factsQuery?: (weave_survey.PageQuery.$Properties|null);
         factsAnswer?: (weave_survey.PageAnswer.$Properties|null);
         static encode(message: weave_survey.Message.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Message & weave_survey.Message.$Shape;
@@ -30,65 +30,65 @@ export namespace weave_survey {
 
     namespace Message {
         interface $Properties {
-            question?: (weave_survey.Question.$Properties|null);
+            query?: (weave_survey.Query.$Properties|null);
             answer?: (weave_survey.Answer.$Properties|null);
-            pageQuestion?: (weave_survey.PageQuestion.$Properties|null);
+            pageQuery?: (weave_survey.PageQuery.$Properties|null);
             pageAnswer?: (weave_survey.PageAnswer.$Properties|null);
             probe?: (weave_survey.Probe.$Properties|null);
-            settingsQuestion?: (weave_survey.Question.$Properties|null);
+            settingsQuery?: (weave_survey.Query.$Properties|null);
             settingsAnswer?: (weave_survey.PageAnswer.$Properties|null);
-            appliedQuestion?: (weave_survey.AppliedQuestion.$Properties|null);
+            appliedQuery?: (weave_survey.AppliedQuery.$Properties|null);
             appliedAnswer?: (weave_survey.AppliedAnswer.$Properties|null);
-            labelsQuestion?: (weave_survey.LabelsQuestion.$Properties|null);
+            labelsQuery?: (weave_survey.LabelsQuery.$Properties|null);
             labelsAnswer?: (weave_survey.PageAnswer.$Properties|null);
-            factsQuestion?: (weave_survey.PageQuestion.$Properties|null);
+            factsQuery?: (weave_survey.PageQuery.$Properties|null);
             factsAnswer?: (weave_survey.PageAnswer.$Properties|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = weave_survey.Message.$Properties;
     }
 
-    interface ILabelsQuestion extends weave_survey.LabelsQuestion.$Properties {
+    interface ILabelsQuery extends weave_survey.LabelsQuery.$Properties {
     }
 
-    class LabelsQuestion {
-        constructor(properties?: weave_survey.LabelsQuestion.$Properties);
+    class LabelsQuery {
+        constructor(properties?: weave_survey.LabelsQuery.$Properties);
         $unknowns?: Uint8Array[];
         nonce: Uint8Array;
         key: Uint8Array;
         ids: string[];
-        static encode(message: weave_survey.LabelsQuestion.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
-        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.LabelsQuestion & weave_survey.LabelsQuestion.$Shape;
+        static encode(message: weave_survey.LabelsQuery.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.LabelsQuery & weave_survey.LabelsQuery.$Shape;
         static getTypeUrl(prefix?: string): string;
     }
 
-    namespace LabelsQuestion {
+    namespace LabelsQuery {
         interface $Properties {
             nonce?: (Uint8Array|null);
             key?: (Uint8Array|null);
             ids?: (string[]|null);
             $unknowns?: Uint8Array[];
         }
-        type $Shape = weave_survey.LabelsQuestion.$Properties;
+        type $Shape = weave_survey.LabelsQuery.$Properties;
     }
 
-    interface IAppliedQuestion extends weave_survey.AppliedQuestion.$Properties {
+    interface IAppliedQuery extends weave_survey.AppliedQuery.$Properties {
     }
 
-    class AppliedQuestion {
-        constructor(properties?: weave_survey.AppliedQuestion.$Properties);
+    class AppliedQuery {
+        constructor(properties?: weave_survey.AppliedQuery.$Properties);
         $unknowns?: Uint8Array[];
         nonce: Uint8Array;
         key: Uint8Array;
         records: weave_survey.RecordVersion.$Properties[];
         restriction: string;
         isComplete: boolean;
-        static encode(message: weave_survey.AppliedQuestion.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
-        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.AppliedQuestion & weave_survey.AppliedQuestion.$Shape;
+        static encode(message: weave_survey.AppliedQuery.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.AppliedQuery & weave_survey.AppliedQuery.$Shape;
         static getTypeUrl(prefix?: string): string;
     }
 
-    namespace AppliedQuestion {
+    namespace AppliedQuery {
         interface $Properties {
             nonce?: (Uint8Array|null);
             key?: (Uint8Array|null);
@@ -97,7 +97,7 @@ export namespace weave_survey {
             isComplete?: (boolean|null);
             $unknowns?: Uint8Array[];
         }
-        type $Shape = weave_survey.AppliedQuestion.$Properties;
+        type $Shape = weave_survey.AppliedQuery.$Properties;
     }
 
     interface IRecordVersion extends weave_survey.RecordVersion.$Properties {
@@ -174,26 +174,26 @@ export namespace weave_survey {
         type $Shape = weave_survey.Reasons.$Properties;
     }
 
-    interface IQuestion extends weave_survey.Question.$Properties {
+    interface IQuery extends weave_survey.Query.$Properties {
     }
 
-    class Question {
-        constructor(properties?: weave_survey.Question.$Properties);
+    class Query {
+        constructor(properties?: weave_survey.Query.$Properties);
         $unknowns?: Uint8Array[];
         nonce: Uint8Array;
         key: Uint8Array;
-        static encode(message: weave_survey.Question.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
-        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Question & weave_survey.Question.$Shape;
+        static encode(message: weave_survey.Query.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.Query & weave_survey.Query.$Shape;
         static getTypeUrl(prefix?: string): string;
     }
 
-    namespace Question {
+    namespace Query {
         interface $Properties {
             nonce?: (Uint8Array|null);
             key?: (Uint8Array|null);
             $unknowns?: Uint8Array[];
         }
-        type $Shape = weave_survey.Question.$Properties;
+        type $Shape = weave_survey.Query.$Properties;
     }
 
     interface IAnswer extends weave_survey.Answer.$Properties {
@@ -220,28 +220,28 @@ export namespace weave_survey {
         type $Shape = weave_survey.Answer.$Properties;
     }
 
-    interface IPageQuestion extends weave_survey.PageQuestion.$Properties {
+    interface IPageQuery extends weave_survey.PageQuery.$Properties {
     }
 
-    class PageQuestion {
-        constructor(properties?: weave_survey.PageQuestion.$Properties);
+    class PageQuery {
+        constructor(properties?: weave_survey.PageQuery.$Properties);
         $unknowns?: Uint8Array[];
         nonce: Uint8Array;
         key: Uint8Array;
         after: string;
-        static encode(message: weave_survey.PageQuestion.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
-        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.PageQuestion & weave_survey.PageQuestion.$Shape;
+        static encode(message: weave_survey.PageQuery.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): weave_survey.PageQuery & weave_survey.PageQuery.$Shape;
         static getTypeUrl(prefix?: string): string;
     }
 
-    namespace PageQuestion {
+    namespace PageQuery {
         interface $Properties {
             nonce?: (Uint8Array|null);
             key?: (Uint8Array|null);
             after?: (string|null);
             $unknowns?: Uint8Array[];
         }
-        type $Shape = weave_survey.PageQuestion.$Properties;
+        type $Shape = weave_survey.PageQuery.$Properties;
     }
 
     interface IPageAnswer extends weave_survey.PageAnswer.$Properties {

@@ -20,18 +20,18 @@ export const weave_survey = $root.weave_survey = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        Message.prototype.question = null;
+        Message.prototype.query = null;
         Message.prototype.answer = null;
-        Message.prototype.pageQuestion = null;
+        Message.prototype.pageQuery = null;
         Message.prototype.pageAnswer = null;
         Message.prototype.probe = null;
-        Message.prototype.settingsQuestion = null;
+        Message.prototype.settingsQuery = null;
         Message.prototype.settingsAnswer = null;
-        Message.prototype.appliedQuestion = null;
+        Message.prototype.appliedQuery = null;
         Message.prototype.appliedAnswer = null;
-        Message.prototype.labelsQuestion = null;
+        Message.prototype.labelsQuery = null;
         Message.prototype.labelsAnswer = null;
-        Message.prototype.factsQuestion = null;
+        Message.prototype.factsQuery = null;
         Message.prototype.factsAnswer = null;
 
         Message.encode = function (message, writer, _depth) {
@@ -41,30 +41,30 @@ export const weave_survey = $root.weave_survey = (() => {
                 _depth = 0;
             if (_depth > $util.recursionLimit)
                 throw $Error("max depth exceeded");
-            if (message.question != null && $Object.hasOwnProperty.call(message, "question"))
-                $root.weave_survey.Question.encode(message.question, writer.uint32(10).fork(), _depth + 1).ldelim();
+            if (message.query != null && $Object.hasOwnProperty.call(message, "query"))
+                $root.weave_survey.Query.encode(message.query, writer.uint32(10).fork(), _depth + 1).ldelim();
             if (message.answer != null && $Object.hasOwnProperty.call(message, "answer"))
                 $root.weave_survey.Answer.encode(message.answer, writer.uint32(18).fork(), _depth + 1).ldelim();
-            if (message.pageQuestion != null && $Object.hasOwnProperty.call(message, "pageQuestion"))
-                $root.weave_survey.PageQuestion.encode(message.pageQuestion, writer.uint32(26).fork(), _depth + 1).ldelim();
+            if (message.pageQuery != null && $Object.hasOwnProperty.call(message, "pageQuery"))
+                $root.weave_survey.PageQuery.encode(message.pageQuery, writer.uint32(26).fork(), _depth + 1).ldelim();
             if (message.pageAnswer != null && $Object.hasOwnProperty.call(message, "pageAnswer"))
                 $root.weave_survey.PageAnswer.encode(message.pageAnswer, writer.uint32(34).fork(), _depth + 1).ldelim();
             if (message.probe != null && $Object.hasOwnProperty.call(message, "probe"))
                 $root.weave_survey.Probe.encode(message.probe, writer.uint32(42).fork(), _depth + 1).ldelim();
-            if (message.settingsQuestion != null && $Object.hasOwnProperty.call(message, "settingsQuestion"))
-                $root.weave_survey.Question.encode(message.settingsQuestion, writer.uint32(50).fork(), _depth + 1).ldelim();
+            if (message.settingsQuery != null && $Object.hasOwnProperty.call(message, "settingsQuery"))
+                $root.weave_survey.Query.encode(message.settingsQuery, writer.uint32(50).fork(), _depth + 1).ldelim();
             if (message.settingsAnswer != null && $Object.hasOwnProperty.call(message, "settingsAnswer"))
                 $root.weave_survey.PageAnswer.encode(message.settingsAnswer, writer.uint32(58).fork(), _depth + 1).ldelim();
-            if (message.appliedQuestion != null && $Object.hasOwnProperty.call(message, "appliedQuestion"))
-                $root.weave_survey.AppliedQuestion.encode(message.appliedQuestion, writer.uint32(66).fork(), _depth + 1).ldelim();
+            if (message.appliedQuery != null && $Object.hasOwnProperty.call(message, "appliedQuery"))
+                $root.weave_survey.AppliedQuery.encode(message.appliedQuery, writer.uint32(66).fork(), _depth + 1).ldelim();
             if (message.appliedAnswer != null && $Object.hasOwnProperty.call(message, "appliedAnswer"))
                 $root.weave_survey.AppliedAnswer.encode(message.appliedAnswer, writer.uint32(74).fork(), _depth + 1).ldelim();
-            if (message.labelsQuestion != null && $Object.hasOwnProperty.call(message, "labelsQuestion"))
-                $root.weave_survey.LabelsQuestion.encode(message.labelsQuestion, writer.uint32(82).fork(), _depth + 1).ldelim();
+            if (message.labelsQuery != null && $Object.hasOwnProperty.call(message, "labelsQuery"))
+                $root.weave_survey.LabelsQuery.encode(message.labelsQuery, writer.uint32(82).fork(), _depth + 1).ldelim();
             if (message.labelsAnswer != null && $Object.hasOwnProperty.call(message, "labelsAnswer"))
                 $root.weave_survey.PageAnswer.encode(message.labelsAnswer, writer.uint32(90).fork(), _depth + 1).ldelim();
-            if (message.factsQuestion != null && $Object.hasOwnProperty.call(message, "factsQuestion"))
-                $root.weave_survey.PageQuestion.encode(message.factsQuestion, writer.uint32(98).fork(), _depth + 1).ldelim();
+            if (message.factsQuery != null && $Object.hasOwnProperty.call(message, "factsQuery"))
+                $root.weave_survey.PageQuery.encode(message.factsQuery, writer.uint32(98).fork(), _depth + 1).ldelim();
             if (message.factsAnswer != null && $Object.hasOwnProperty.call(message, "factsAnswer"))
                 $root.weave_survey.PageAnswer.encode(message.factsAnswer, writer.uint32(106).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -103,7 +103,7 @@ export const weave_survey = $root.weave_survey = (() => {
                 case 1: {
                         if (wireType !== 2)
                             break;
-                        message.question = $root.weave_survey.Question.decode(reader, reader.size(), $undefined, _depth + 1, message.question);
+                        message.query = $root.weave_survey.Query.decode(reader, reader.size(), $undefined, _depth + 1, message.query);
                         continue;
                     }
                 case 2: {
@@ -115,7 +115,7 @@ export const weave_survey = $root.weave_survey = (() => {
                 case 3: {
                         if (wireType !== 2)
                             break;
-                        message.pageQuestion = $root.weave_survey.PageQuestion.decode(reader, reader.size(), $undefined, _depth + 1, message.pageQuestion);
+                        message.pageQuery = $root.weave_survey.PageQuery.decode(reader, reader.size(), $undefined, _depth + 1, message.pageQuery);
                         continue;
                     }
                 case 4: {
@@ -133,7 +133,7 @@ export const weave_survey = $root.weave_survey = (() => {
                 case 6: {
                         if (wireType !== 2)
                             break;
-                        message.settingsQuestion = $root.weave_survey.Question.decode(reader, reader.size(), $undefined, _depth + 1, message.settingsQuestion);
+                        message.settingsQuery = $root.weave_survey.Query.decode(reader, reader.size(), $undefined, _depth + 1, message.settingsQuery);
                         continue;
                     }
                 case 7: {
@@ -145,7 +145,7 @@ export const weave_survey = $root.weave_survey = (() => {
                 case 8: {
                         if (wireType !== 2)
                             break;
-                        message.appliedQuestion = $root.weave_survey.AppliedQuestion.decode(reader, reader.size(), $undefined, _depth + 1, message.appliedQuestion);
+                        message.appliedQuery = $root.weave_survey.AppliedQuery.decode(reader, reader.size(), $undefined, _depth + 1, message.appliedQuery);
                         continue;
                     }
                 case 9: {
@@ -157,7 +157,7 @@ export const weave_survey = $root.weave_survey = (() => {
                 case 10: {
                         if (wireType !== 2)
                             break;
-                        message.labelsQuestion = $root.weave_survey.LabelsQuestion.decode(reader, reader.size(), $undefined, _depth + 1, message.labelsQuestion);
+                        message.labelsQuery = $root.weave_survey.LabelsQuery.decode(reader, reader.size(), $undefined, _depth + 1, message.labelsQuery);
                         continue;
                     }
                 case 11: {
@@ -169,7 +169,7 @@ export const weave_survey = $root.weave_survey = (() => {
                 case 12: {
                         if (wireType !== 2)
                             break;
-                        message.factsQuestion = $root.weave_survey.PageQuestion.decode(reader, reader.size(), $undefined, _depth + 1, message.factsQuestion);
+                        message.factsQuery = $root.weave_survey.PageQuery.decode(reader, reader.size(), $undefined, _depth + 1, message.factsQuery);
                         continue;
                     }
                 case 13: {
@@ -204,9 +204,9 @@ export const weave_survey = $root.weave_survey = (() => {
         return Message;
     })();
 
-    weave_survey.LabelsQuestion = (function() {
+    weave_survey.LabelsQuery = (function() {
 
-        const LabelsQuestion = function (properties) {
+        const LabelsQuery = function (properties) {
             this.ids = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
@@ -214,11 +214,11 @@ export const weave_survey = $root.weave_survey = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        LabelsQuestion.prototype.nonce = $util.newBuffer([]);
-        LabelsQuestion.prototype.key = $util.newBuffer([]);
-        LabelsQuestion.prototype.ids = $util.emptyArray;
+        LabelsQuery.prototype.nonce = $util.newBuffer([]);
+        LabelsQuery.prototype.key = $util.newBuffer([]);
+        LabelsQuery.prototype.ids = $util.emptyArray;
 
-        LabelsQuestion.encode = function (message, writer, _depth) {
+        LabelsQuery.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
             if (_depth === $undefined)
@@ -238,7 +238,7 @@ export const weave_survey = $root.weave_survey = (() => {
             return writer;
         };
 
-        LabelsQuestion.decode = function (reader, length, _end, _depth, _target) {
+        LabelsQuery.decode = function (reader, length, _end, _depth, _target) {
             if (!(reader instanceof $Reader))
                 reader = $Reader.create(reader);
             if (_depth === $undefined)
@@ -255,7 +255,7 @@ export const weave_survey = $root.weave_survey = (() => {
                 length = reader.len;
                 reader.len = end;
             }
-            message = _target || new $root.weave_survey.LabelsQuestion();
+            message = _target || new $root.weave_survey.LabelsQuery();
             while (reader.pos < end) {
                 let start = reader.pos;
                 let tag = reader.tag();
@@ -308,18 +308,18 @@ export const weave_survey = $root.weave_survey = (() => {
             return message;
         };
 
-        LabelsQuestion.getTypeUrl = function(prefix) {
+        LabelsQuery.getTypeUrl = function(prefix) {
             if (prefix === $undefined)
                 prefix = "type.googleapis.com";
-            return prefix + "/weave_survey.LabelsQuestion";
+            return prefix + "/weave_survey.LabelsQuery";
         };
 
-        return LabelsQuestion;
+        return LabelsQuery;
     })();
 
-    weave_survey.AppliedQuestion = (function() {
+    weave_survey.AppliedQuery = (function() {
 
-        const AppliedQuestion = function (properties) {
+        const AppliedQuery = function (properties) {
             this.records = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
@@ -327,13 +327,13 @@ export const weave_survey = $root.weave_survey = (() => {
                         this[keys[i]] = properties[keys[i]];
         };
 
-        AppliedQuestion.prototype.nonce = $util.newBuffer([]);
-        AppliedQuestion.prototype.key = $util.newBuffer([]);
-        AppliedQuestion.prototype.records = $util.emptyArray;
-        AppliedQuestion.prototype.restriction = "";
-        AppliedQuestion.prototype.isComplete = false;
+        AppliedQuery.prototype.nonce = $util.newBuffer([]);
+        AppliedQuery.prototype.key = $util.newBuffer([]);
+        AppliedQuery.prototype.records = $util.emptyArray;
+        AppliedQuery.prototype.restriction = "";
+        AppliedQuery.prototype.isComplete = false;
 
-        AppliedQuestion.encode = function (message, writer, _depth) {
+        AppliedQuery.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
             if (_depth === $undefined)
@@ -357,7 +357,7 @@ export const weave_survey = $root.weave_survey = (() => {
             return writer;
         };
 
-        AppliedQuestion.decode = function (reader, length, _end, _depth, _target) {
+        AppliedQuery.decode = function (reader, length, _end, _depth, _target) {
             if (!(reader instanceof $Reader))
                 reader = $Reader.create(reader);
             if (_depth === $undefined)
@@ -374,7 +374,7 @@ export const weave_survey = $root.weave_survey = (() => {
                 length = reader.len;
                 reader.len = end;
             }
-            message = _target || new $root.weave_survey.AppliedQuestion();
+            message = _target || new $root.weave_survey.AppliedQuery();
             while (reader.pos < end) {
                 let start = reader.pos;
                 let tag = reader.tag();
@@ -445,13 +445,13 @@ export const weave_survey = $root.weave_survey = (() => {
             return message;
         };
 
-        AppliedQuestion.getTypeUrl = function(prefix) {
+        AppliedQuery.getTypeUrl = function(prefix) {
             if (prefix === $undefined)
                 prefix = "type.googleapis.com";
-            return prefix + "/weave_survey.AppliedQuestion";
+            return prefix + "/weave_survey.AppliedQuery";
         };
 
-        return AppliedQuestion;
+        return AppliedQuery;
     })();
 
     weave_survey.RecordVersion = (function() {
@@ -803,19 +803,19 @@ export const weave_survey = $root.weave_survey = (() => {
         return Reasons;
     })();
 
-    weave_survey.Question = (function() {
+    weave_survey.Query = (function() {
 
-        const Question = function (properties) {
+        const Query = function (properties) {
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
                         this[keys[i]] = properties[keys[i]];
         };
 
-        Question.prototype.nonce = $util.newBuffer([]);
-        Question.prototype.key = $util.newBuffer([]);
+        Query.prototype.nonce = $util.newBuffer([]);
+        Query.prototype.key = $util.newBuffer([]);
 
-        Question.encode = function (message, writer, _depth) {
+        Query.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
             if (_depth === $undefined)
@@ -832,7 +832,7 @@ export const weave_survey = $root.weave_survey = (() => {
             return writer;
         };
 
-        Question.decode = function (reader, length, _end, _depth, _target) {
+        Query.decode = function (reader, length, _end, _depth, _target) {
             if (!(reader instanceof $Reader))
                 reader = $Reader.create(reader);
             if (_depth === $undefined)
@@ -849,7 +849,7 @@ export const weave_survey = $root.weave_survey = (() => {
                 length = reader.len;
                 reader.len = end;
             }
-            message = _target || new $root.weave_survey.Question();
+            message = _target || new $root.weave_survey.Query();
             while (reader.pos < end) {
                 let start = reader.pos;
                 let tag = reader.tag();
@@ -894,13 +894,13 @@ export const weave_survey = $root.weave_survey = (() => {
             return message;
         };
 
-        Question.getTypeUrl = function(prefix) {
+        Query.getTypeUrl = function(prefix) {
             if (prefix === $undefined)
                 prefix = "type.googleapis.com";
-            return prefix + "/weave_survey.Question";
+            return prefix + "/weave_survey.Query";
         };
 
-        return Question;
+        return Query;
     })();
 
     weave_survey.Answer = (function() {
@@ -1015,20 +1015,20 @@ export const weave_survey = $root.weave_survey = (() => {
         return Answer;
     })();
 
-    weave_survey.PageQuestion = (function() {
+    weave_survey.PageQuery = (function() {
 
-        const PageQuestion = function (properties) {
+        const PageQuery = function (properties) {
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
                         this[keys[i]] = properties[keys[i]];
         };
 
-        PageQuestion.prototype.nonce = $util.newBuffer([]);
-        PageQuestion.prototype.key = $util.newBuffer([]);
-        PageQuestion.prototype.after = "";
+        PageQuery.prototype.nonce = $util.newBuffer([]);
+        PageQuery.prototype.key = $util.newBuffer([]);
+        PageQuery.prototype.after = "";
 
-        PageQuestion.encode = function (message, writer, _depth) {
+        PageQuery.encode = function (message, writer, _depth) {
             if (!writer)
                 writer = $Writer.create();
             if (_depth === $undefined)
@@ -1047,7 +1047,7 @@ export const weave_survey = $root.weave_survey = (() => {
             return writer;
         };
 
-        PageQuestion.decode = function (reader, length, _end, _depth, _target) {
+        PageQuery.decode = function (reader, length, _end, _depth, _target) {
             if (!(reader instanceof $Reader))
                 reader = $Reader.create(reader);
             if (_depth === $undefined)
@@ -1064,7 +1064,7 @@ export const weave_survey = $root.weave_survey = (() => {
                 length = reader.len;
                 reader.len = end;
             }
-            message = _target || new $root.weave_survey.PageQuestion();
+            message = _target || new $root.weave_survey.PageQuery();
             while (reader.pos < end) {
                 let start = reader.pos;
                 let tag = reader.tag();
@@ -1118,13 +1118,13 @@ export const weave_survey = $root.weave_survey = (() => {
             return message;
         };
 
-        PageQuestion.getTypeUrl = function(prefix) {
+        PageQuery.getTypeUrl = function(prefix) {
             if (prefix === $undefined)
                 prefix = "type.googleapis.com";
-            return prefix + "/weave_survey.PageQuestion";
+            return prefix + "/weave_survey.PageQuery";
         };
 
-        return PageQuestion;
+        return PageQuery;
     })();
 
     weave_survey.PageAnswer = (function() {

@@ -30,7 +30,7 @@ const renewalsInTime = 3;
 const tunnelNames: readonly string[] = Object.values(tunnelDevices);
 
 /** A direct path to a peer (plain route, IPIP or VXLAN) that the settings of both hosts allow. */
-export interface PeerWay {
+export interface DirectPeerPath {
   /** The name under which `RouteProbes` tracks this path. */
   readonly id: string;
   readonly host: HostId;
@@ -41,11 +41,11 @@ export interface PeerWay {
 }
 
 /** The inputs from which the host's routes are computed. */
-export interface Ingredients {
+export interface RouteInputs {
   readonly ownership: RoutedOwnership;
-  readonly ways: readonly PeerWay[];
+  readonly paths: readonly DirectPeerPath[];
   /** For each peer, the most preferred path whose probes are answered. */
-  readonly best: readonly PeerWay[];
+  readonly best: readonly DirectPeerPath[];
   /** The ids of hosts that are no longer members. */
   readonly ejected: ReadonlySet<string>;
 }
@@ -58,7 +58,7 @@ export class HostRoutes {
   #consent = "";
   #renewAt = Number.POSITIVE_INFINITY;
   /** Undefined before the first call of `want`, and after `withdraw`. `text` stands for all fields but `ownership`. */
-  readonly #wanted = new Variable<(Ingredients & { readonly mayBeGone: boolean; readonly text: string }) | undefined>(
+  readonly #wanted = new Variable<(RouteInputs & { readonly mayBeGone: boolean; readonly text: string }) | undefined>(
     undefined,
     (a, b) => a?.ownership === b?.ownership && a?.text === b?.text,
   );
@@ -86,17 +86,17 @@ export class HostRoutes {
   }
 
   /** Forces the guard's sets to be written again. Call it after the guard was recreated, which empties them. */
-  doubt(): void {
+  invalidate(): void {
     this.#renewAt = Number.POSITIVE_INFINITY;
     this.#rewrites.advance();
   }
 
   /** Starts a change of the routes if their inputs have changed. Call it often: otherwise it costs only O(peers). */
-  want(now: number, ingredients: Ingredients): void {
-    const { ways, best, ejected } = ingredients;
+  want(now: number, inputs: RouteInputs): void {
+    const { paths, best, ejected } = inputs;
     const mayBeGone = now >= this.#returnedAt;
-    this.#wanted.set({ ...ingredients, mayBeGone, text: JSON.stringify([ways, best, [...ejected], mayBeGone]) });
-    if (now >= this.#renewAt) this.doubt();
+    this.#wanted.set({ ...inputs, mayBeGone, text: JSON.stringify([paths, best, [...ejected], mayBeGone]) });
+    if (now >= this.#renewAt) this.invalidate();
   }
 
   /** Stops sending and accepting direct traffic. Do not call `want` afterwards. */
@@ -112,15 +112,15 @@ export class HostRoutes {
     await setRoutedConsent({ nextHops: [], blocks: new Set(), hosts: new Set() }, undefined);
   }
 
-  async #change(ingredients: Ingredients, mayBeGone: boolean): Promise<void> {
-    const { ownership, ways, best, ejected } = ingredients;
-    const probes = new Map(ways.flatMap(({ target, hop }) => (target === undefined ? [] : [[target, hop]])));
+  async #change(inputs: RouteInputs, mayBeGone: boolean): Promise<void> {
+    const { ownership, paths, best, ejected } = inputs;
+    const probes = new Map(paths.flatMap(({ target, hop }) => (target === undefined ? [] : [[target, hop]])));
     if (ejected.size > 0) await refuseFormerTunnels();
     const all = new Set([...ownership.owned.keys()].filter((key) => !ejected.has(ownership.idOf(key))));
     await refuseFormerBlocks([...ownership.owned].flatMap(([key, ranges]) => (all.has(key) ? [] : ranges)));
     const plan = planHostRoutes(mayBeGone ? ownership : { ...ownership, present: all }, hopsOf(best), probes);
     const wanted = new Map(
-      [...plan].map(([block, way]) => [block, kernelRouteFor(block, way, this.#parts.settings.mtu)]),
+      [...plan].map(([block, path]) => [block, kernelRouteFor(block, path, this.#parts.settings.mtu)]),
     );
     // A block that gets a direct route keeps its old route until the guard permits the new one.
     const meanwhile = [...wanted].flatMap(([block, route]) =>
@@ -128,24 +128,24 @@ export class HostRoutes {
     );
     // The kernel may refuse an outdated route. That must not block the update of the guard and of the new routes.
     await declareRoutes(this.#parts.kernel, meanwhile).catch(() => ignoreError("outdated-route-is-replaced"));
-    await this.#allow(ingredients);
+    await this.#allow(inputs);
     this.#declared = wanted;
     await declareRoutes(this.#parts.kernel, [...wanted.values()]);
   }
 
   /** Updates the guard's sets to permit every agreed path, whether its probes are answered or not. */
-  async #allow({ ownership, ways }: Ingredients): Promise<void> {
+  async #allow({ ownership, paths }: RouteInputs): Promise<void> {
     const { consentMs } = this.#parts.settings;
-    const blocksBehind = (isMeant: (way: PeerWay) => boolean) => {
-      const plan = planHostRoutes(ownership, hopsOf(ways.filter(isMeant)), new Map());
+    const blocksBehind = (isMeant: (path: DirectPeerPath) => boolean) => {
+      const plan = planHostRoutes(ownership, hopsOf(paths.filter(isMeant)), new Map());
       return new Set([...plan].flatMap(([block, { kind }]) => (kind === "direct" ? [block] : [])));
     };
     const consent = {
-      nextHops: ways.map(({ hop }) => [hop.device, hop.address] as const),
+      nextHops: paths.map(({ hop }) => [hop.device, hop.address] as const),
       blocks: blocksBehind(({ carrier }) => carrier === "route"),
-      hosts: new Set(ways.flatMap(({ target }) => (target === undefined ? [] : formatIpv4(target)))),
+      hosts: new Set(paths.flatMap(({ target }) => (target === undefined ? [] : formatIpv4(target)))),
       tunnelBlocks: blocksBehind(({ carrier }) => carrier !== "route"),
-      tunnelPeers: ways.flatMap(({ carrier, hop }) =>
+      tunnelPeers: paths.flatMap(({ carrier, hop }) =>
         carrier === "route" ? [] : [[hop.address, tunnelProtocols[carrier]] as const],
       ),
     };
@@ -160,7 +160,7 @@ export class HostRoutes {
   }
 }
 
-const hopsOf = (ways: readonly PeerWay[]) => new Map(ways.map(({ host, hop }) => [host, hop]));
+const hopsOf = (paths: readonly DirectPeerPath[]) => new Map(paths.map(({ host, hop }) => [host, hop]));
 
 interface HostRoute extends Route {
   /** The MAC of a gateway that answers no ARP. */
@@ -186,21 +186,21 @@ export function declareRoutes(kernel: Kernel, routes: readonly HostRoute[]): Pro
  * static neighbour entry maps to the MAC of the owner's TAP device. The block's first address serves as that gateway,
  * because no other route uses it.
  */
-export function kernelRouteFor(block: string, way: RouteTarget, mtu: number): HostRoute {
+export function kernelRouteFor(block: string, path: RouteTarget, mtu: number): HostRoute {
   const route = { table: routeTable, destination: block };
-  switch (way.kind) {
+  switch (path.kind) {
     case "bridge":
       return { ...route, device: overlayBridge };
     case "unreachable":
       return { ...route, type: "unreachable" };
     case "sleeve":
-      return { ...route, gateway: ipOf(block), device: overlayTap, isOnLink: true, mac: way.owner };
+      return { ...route, gateway: ipOf(block), device: overlayTap, isOnLink: true, mac: path.owner };
     case "direct": {
-      const isTunnel = tunnelNames.includes(way.device);
+      const isTunnel = tunnelNames.includes(path.device);
       // Lock the MTU of a route for probes. Otherwise the kernel would learn a smaller underlay MTU from the tunnel and
       // fragment the probes, which then no longer test whether full-size packets pass.
-      const lockedMtu = way.isProbe && isTunnel ? mtu : undefined;
-      return { ...route, gateway: way.address, device: way.device, isOnLink: isTunnel, mac: way.mac, lockedMtu };
+      const lockedMtu = path.isProbe && isTunnel ? mtu : undefined;
+      return { ...route, gateway: path.address, device: path.device, isOnLink: isTunnel, mac: path.mac, lockedMtu };
     }
   }
 }

@@ -38,7 +38,7 @@ export class HostTunnels {
    * Creates, repairs or removes the tunnel devices and their guard. Calls must not overlap.
    * `sources` are this host's underlay addresses from which it reaches peers. IPIP can use only one of them.
    */
-  async mend(sources: readonly string[]): Promise<void> {
+  async repair(sources: readonly string[]): Promise<void> {
     const lacking = new Map(this.#refused);
     let local: string | undefined;
     if (!lacking.has("ipip")) {

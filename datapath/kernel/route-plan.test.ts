@@ -50,11 +50,11 @@ const viewOf = (self: string, owned: RoutedOwnership["owned"]): RoutedOwnership 
 });
 
 /** The way of each address of the range, by longest prefix match as in the kernel. */
-function waysOf(plan: RoutePlan): readonly (RouteTarget | undefined)[] {
-  const blocks = [...plan].map(([text, way]) => ({ block: parseCidr(text), way }));
+function targetsOf(plan: RoutePlan): readonly (RouteTarget | undefined)[] {
+  const blocks = [...plan].map(([text, target]) => ({ block: parseCidr(text), target }));
   // A later one is the more special.
   blocks.sort((x, y) => (x.block?.prefixLength ?? 0) - (y.block?.prefixLength ?? 0));
-  return addresses.map((address) => blocks.findLast(({ block }) => block && cidrContains(block, address))?.way);
+  return addresses.map((address) => blocks.findLast(({ block }) => block && cidrContains(block, address))?.target);
 }
 
 const addresses = Array.from({ length: 256 }, (_, index) => range.address + index);
@@ -72,7 +72,7 @@ test("each address has the way to its owner, by the segment where that works and
           ? { kind: "direct", isProbe: false, ...hop(owner) }
           : { kind: "sleeve", owner: idOf(owner as PeerKey) };
       });
-      expect(waysOf(planHostRoutes(viewOf("a", owned), direct, new Map()))).toEqual(expected);
+      expect(targetsOf(planHostRoutes(viewOf("a", owned), direct, new Map()))).toEqual(expected);
     }),
   );
 });

@@ -88,8 +88,8 @@ export function planHostRoutes(
     const owner = ownership.idOf(key);
     const hop = direct.get(owner);
     const sleeve: RouteTarget = ownership.present.has(key) ? { kind: "sleeve", owner } : { kind: "unreachable" };
-    const way: RouteTarget = hop ? { kind: "direct", isProbe: false, ...hop } : sleeve;
-    for (const block of blocks) plan.set(formatCidr(block), way);
+    const target: RouteTarget = hop ? { kind: "direct", isProbe: false, ...hop } : sleeve;
+    for (const block of blocks) plan.set(formatCidr(block), target);
   }
   for (const [address, hop] of probes)
     plan.set(formatCidr({ address, prefixLength: 32 }), { kind: "direct", isProbe: true, ...hop });

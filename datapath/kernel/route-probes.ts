@@ -1,5 +1,5 @@
 /**
- * Tests whether a direct path (a `Way`) to a peer works in both directions. Probes are full-size packets between the
+ * Tests whether a direct path (a `ProbedPath`) to a peer works in both directions. Probes are full-size packets between the
  * two hosts' own addresses in the range, so they pass only where containers' packets do. This file has no clock and no
  * socket: the caller sends the probes that are `due`, and reports the answers.
  *
@@ -51,7 +51,7 @@ export interface RouteProbe {
   readonly nonce: string;
 }
 
-interface Way {
+interface ProbedPath {
   address: string;
   isAlive: boolean;
   askedAt: Millis;
@@ -70,7 +70,7 @@ interface Way {
 }
 
 export class RouteProbes {
-  readonly #ways = new Map<string, Way>();
+  readonly #paths = new Map<string, ProbedPath>();
   readonly #nonce: () => string;
   #reconciledAt: Millis | undefined;
   #usedAt: Millis = -never;
@@ -80,12 +80,12 @@ export class RouteProbes {
   }
 
   /** Sets the paths to probe, as a map from a path's name to the address that is probed. Other paths are forgotten. */
-  reconcile(now: Millis, ways: ReadonlyMap<string, string>): void {
-    for (const [name, way] of this.#ways) if (ways.get(name) !== way.address) this.#ways.delete(name);
-    for (const [name, address] of ways) {
-      if (this.#ways.has(name)) continue;
+  reconcile(now: Millis, paths: ReadonlyMap<string, string>): void {
+    for (const [name, path] of this.#paths) if (paths.get(name) !== path.address) this.#paths.delete(name);
+    for (const [name, address] of paths) {
+      if (this.#paths.has(name)) continue;
       this.noteUse(now);
-      this.#ways.set(name, {
+      this.#paths.set(name, {
         address,
         isAlive: false,
         askedAt: -never,
@@ -113,93 +113,93 @@ export class RouteProbes {
     // If this call is late, answers may still be waiting in the socket, so the delay does not count as silence.
     const late = Math.max(0, now - (this.#reconciledAt ?? now) - quickMs);
     this.#reconciledAt = now;
-    const interval = now - this.#usedAt < inUseForMs ? Math.max(quickMs, perPeerMs * this.#ways.size) : idleMs;
-    const urgent: Way[] = [];
-    const others: Way[] = [];
-    for (const way of this.#ways.values()) {
-      if (late > 0 && way.unansweredSince !== undefined) way.unansweredSince += late;
-      if (hasFailed(way, now)) fellSilent(now, way);
-      const isUrgent = way.isAlive
-        ? silenceOf(way, now) >= Math.max(overdueMs, way.roundTrip.timeoutMs)
-        : way.answers > 0;
-      const urgentMs = way.isAlive && isLossy(way, now) ? repeatMs : quickMs;
-      if (now - way.askedAt < (isUrgent ? urgentMs : interval)) continue;
-      if (isUrgent) urgent.push(way);
-      else others.push(way);
+    const interval = now - this.#usedAt < inUseForMs ? Math.max(quickMs, perPeerMs * this.#paths.size) : idleMs;
+    const urgent: ProbedPath[] = [];
+    const others: ProbedPath[] = [];
+    for (const path of this.#paths.values()) {
+      if (late > 0 && path.unansweredSince !== undefined) path.unansweredSince += late;
+      if (hasFailed(path, now)) fellSilent(now, path);
+      const isUrgent = path.isAlive
+        ? silenceOf(path, now) >= Math.max(overdueMs, path.roundTrip.timeoutMs)
+        : path.answers > 0;
+      const urgentMs = path.isAlive && isLossy(path, now) ? repeatMs : quickMs;
+      if (now - path.askedAt < (isUrgent ? urgentMs : interval)) continue;
+      if (isUrgent) urgent.push(path);
+      else others.push(path);
     }
     others.sort((a, b) => a.askedAt - b.askedAt);
-    return [...urgent.slice(0, urgentAtOnce), ...others].slice(0, probesAtOnce).map((way) => this.#ask(now, way));
+    return [...urgent.slice(0, urgentAtOnce), ...others].slice(0, probesAtOnce).map((path) => this.#ask(now, path));
   }
 
-  #ask(now: Millis, way: Way): RouteProbe {
+  #ask(now: Millis, path: ProbedPath): RouteProbe {
     const nonce = this.#nonce();
-    if (way.awaited.size >= awaitedMax) way.awaited.delete(way.awaited.keys().next().value as string);
-    way.awaited.set(nonce, now);
-    way.unansweredSince ??= now;
-    way.unanswered++;
-    way.askedAt = now;
-    return { address: way.address, nonce };
+    if (path.awaited.size >= awaitedMax) path.awaited.delete(path.awaited.keys().next().value as string);
+    path.awaited.set(nonce, now);
+    path.unansweredSince ??= now;
+    path.unanswered++;
+    path.askedAt = now;
+    return { address: path.address, nonce };
   }
 
   answered(now: Millis, { address, nonce }: RouteProbe): void {
-    for (const way of this.#ways.values()) {
-      if (way.address !== address) continue;
-      const sentAt = way.awaited.get(nonce);
+    for (const path of this.#paths.values()) {
+      if (path.address !== address) continue;
+      const sentAt = path.awaited.get(nonce);
       if (sentAt === undefined) return;
-      way.roundTrip.sample(now - sentAt);
-      for (const earlier of way.awaited.keys()) {
-        way.awaited.delete(earlier);
+      path.roundTrip.sample(now - sentAt);
+      for (const earlier of path.awaited.keys()) {
+        path.awaited.delete(earlier);
         if (earlier === nonce) break;
-        if (way.isAlive) way.lostAt = now;
+        if (path.isAlive) path.lostAt = now;
       }
-      way.unansweredSince = undefined;
-      way.unanswered = 0;
-      if (way.isAlive) return;
-      way.answers++;
-      way.isAlive = way.answers >= answersNeeded(way, now);
+      path.unansweredSince = undefined;
+      path.unanswered = 0;
+      if (path.isAlive) return;
+      path.answers++;
+      path.isAlive = path.answers >= answersNeeded(path, now);
       return;
     }
   }
 
   isAlive(name: string): boolean {
-    return this.#ways.get(name)?.isAlive ?? false;
+    return this.#paths.get(name)?.isAlive ?? false;
   }
 
   /** Returns how many more answers in a row the path needs before it is used. Undefined while it does not answer. */
   awaits(now: Millis, name: string): number | undefined {
-    const way = this.#ways.get(name);
-    return way === undefined || way.answers === 0 ? undefined : answersNeeded(way, now) - way.answers;
+    const path = this.#paths.get(name);
+    return path === undefined || path.answers === 0 ? undefined : answersNeeded(path, now) - path.answers;
   }
 }
 
-function silenceOf({ unansweredSince }: Way, now: Millis): Millis {
+function silenceOf({ unansweredSince }: ProbedPath, now: Millis): Millis {
   return unansweredSince === undefined ? 0 : now - unansweredSince;
 }
 
-function isLossy({ lostAt }: Way, now: Millis): boolean {
+function isLossy({ lostAt }: ProbedPath, now: Millis): boolean {
   return now - lostAt < lossyForMs;
 }
 
-function hasFailed(way: Way, now: Millis): boolean {
-  const needed = isLossy(way, now) ? unansweredMinWithLoss : unansweredMin;
-  return way.unanswered >= needed && silenceOf(way, now) >= Math.max(silenceMs, 2 * way.roundTrip.timeoutMs);
+function hasFailed(path: ProbedPath, now: Millis): boolean {
+  const needed = isLossy(path, now) ? unansweredMinWithLoss : unansweredMin;
+  return path.unanswered >= needed && silenceOf(path, now) >= Math.max(silenceMs, 2 * path.roundTrip.timeoutMs);
 }
 
-function fellSilent(now: Millis, way: Way): void {
-  way.answers = 0;
-  way.unansweredSince = undefined;
-  way.unanswered = 0;
-  if (!way.isAlive) return;
-  way.isAlive = false;
-  way.penalty = decayed(way, now) + 1;
-  way.penaltyAt = now;
+function fellSilent(now: Millis, path: ProbedPath): void {
+  path.answers = 0;
+  path.unansweredSince = undefined;
+  path.unanswered = 0;
+  if (!path.isAlive) return;
+  path.isAlive = false;
+  path.penalty = decayed(path, now) + 1;
+  path.penaltyAt = now;
 }
 
-function decayed({ penalty, penaltyAt }: Way, now: Millis): number {
+function decayed({ penalty, penaltyAt }: ProbedPath, now: Millis): number {
   return penalty * 2 ** (-(now - penaltyAt) / penaltyHalfLife);
 }
 
-function answersNeeded(way: Way, now: Millis): number {
-  const doublings = Math.round(decayed(way, now) - 1);
+function answersNeeded(path: ProbedPath, now: Millis): number {
+  const doublings = Math.round(decayed(path, now) - 1);
   return answersMin * 2 ** Math.min(Math.max(doublings, 0), doublingsMax);
 }

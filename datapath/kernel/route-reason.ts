@@ -24,10 +24,12 @@ export function routeStateOf(attempts: readonly CarrierState[], facts: ReasonFac
     return { state, why: reasons.join("; ") };
   }
   const { carrier, device } = used;
-  const way =
+  const carrierText =
     carrier === "route" ? `a plain route to ${facts.address} on ${device}` : `${names[carrier]} to ${facts.address}`;
   const plaintext = facts.encrypted ? ["in plaintext, since both hosts trust the underlay"] : [];
-  const why = [`by ${way}, where full-size probes pass in both directions`, ...plaintext, ...reasons].join("; ");
+  const why = [`by ${carrierText}, where full-size probes pass in both directions`, ...plaintext, ...reasons].join(
+    "; ",
+  );
   return { state: "in-use", carrier, why };
 }
 

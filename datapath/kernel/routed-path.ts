@@ -3,7 +3,7 @@
  * session handshake, probes the direct paths to the peers that agree, and supplies the inputs of the host's routes
  * (host-routes.ts). It checks every `reconcileEveryMs`, so a dead path is abandoned about 1.5 s after it failed.
  *
- * A peer has up to three paths (`PeerWay`): a plain route, IPIP and VXLAN. The best one that works carries its packets.
+ * A peer has up to three paths (`DirectPeerPath`): a plain route, IPIP and VXLAN. The best one that works carries its packets.
  * Each path has its own address in the range at both ends, so that a host route selects the path that a probe takes.
  *
  * While no router runs, the routes stay as they are. Other hosts stop using the direct path to this host, because their
@@ -24,7 +24,7 @@ import { oneAtATime } from "../../host/serialize.ts";
 import type { RoutedOwnership } from "../../ipam-crdt/ipam-types.ts";
 import { notRoutedYet } from "../fast-path-reason.ts";
 import type { Carrier, FastPathKernel, RouteState } from "../fast-path-types.ts";
-import { HostRoutes, type PeerWay } from "./host-routes.ts";
+import { type DirectPeerPath, HostRoutes } from "./host-routes.ts";
 import { HostTunnels } from "./host-tunnels.ts";
 import { openProbeSocket, type ProbeSocket } from "./probe-socket.ts";
 import { type DirectNextHop, owns } from "./route-plan.ts";
@@ -81,7 +81,7 @@ export class RoutedShell {
       inputs: { agreed: this.#agreed, isOpen: this.#isOpen },
       apply: async () => {
         await this.#findSegments();
-        await this.#serialize(() => this.#mendTunnels(false));
+        await this.#serialize(() => this.#repairTunnels(false));
       },
     });
   }
@@ -92,7 +92,7 @@ export class RoutedShell {
     this.#routes.start();
     void this.#underlay.start();
     this.#timer = setInterval(() => this.#reconcile(), reconcileEveryMs).unref();
-    this.#parts.kernel.watch((changed) => this.#mend(changed));
+    this.#parts.kernel.watch((changed) => this.#repair(changed));
   }
 
   /** Reports the addresses at which this host answers probes, if they have changed. Handshakes offer them to peers. */
@@ -119,17 +119,17 @@ export class RoutedShell {
   }
 
   /** Restores the parts of the host's network that other programs may have changed. */
-  #mend(changed: KernelChanges): Promise<void> {
+  #repair(changed: KernelChanges): Promise<void> {
     return this.#serialize(async () => {
       if (this.#isEnded) return;
-      await this.#mendRouted(changed);
-      await this.#mendTunnels(changed.devices || changed.routes);
+      await this.#repairRouted(changed);
+      await this.#repairTunnels(changed.devices || changed.routes);
     });
   }
 
-  async #mendRouted(changed: KernelChanges): Promise<void> {
+  async #repairRouted(changed: KernelChanges): Promise<void> {
     const { devices, routes } = changed;
-    if (changed.table(routedTable.name)) this.#routes.doubt();
+    if (changed.table(routedTable.name)) this.#routes.invalidate();
     if (devices || routes || (await this.#haveSettingsChanged())) await this.#findSegments();
     if (devices) await this.#restoreRouted();
   }
@@ -139,19 +139,19 @@ export class RoutedShell {
     this.#parts.event(event("warn", "routed-network-restored"));
     await guardRouted(this.#parts.kernel, this.#parts.settings);
     await ensureRouted(this.#parts.kernel, this.#parts.settings);
-    this.#routes.doubt();
+    this.#routes.invalidate();
   }
 
-  async #mendTunnels(isDoubted: boolean): Promise<void> {
+  async #repairTunnels(isInvalidated: boolean): Promise<void> {
     // Each tunnel device needs an address in the mesh's range, and addresses can be allocated only after `open`.
     if (this.#isEnded || !this.#isOpen.get()) return;
     const segments = [...this.#segments.values()];
     const withoutRoute = segments.filter(({ why }) => why !== undefined);
     const served = withoutRoute.length > 0 ? withoutRoute : segments;
     const sources = [...new Set(served.flatMap(({ source }) => source ?? []))].sort();
-    if (!isDoubted && sources.join() === this.#sources) return;
+    if (!isInvalidated && sources.join() === this.#sources) return;
     this.#sources = undefined;
-    await this.#tunnels.mend(sources);
+    await this.#tunnels.repair(sources);
     for (const tunnel of this.#tunnels.present) if (!this.#opened.has(tunnel)) void this.#openSocket(tunnel);
     this.#offer();
     this.#sources = sources.join();
@@ -218,25 +218,28 @@ export class RoutedShell {
     if (this.#agreed.get().length > 0) void this.#noteTraffic();
     const now = performance.now();
     const byPeer = this.#plan(now);
-    if (byPeer) this.#tell(new Map([...byPeer].map(([peer, ways]) => [peer.id, this.#stateOf(now, peer, ways)])));
+    if (byPeer) this.#tell(new Map([...byPeer].map(([peer, paths]) => [peer.id, this.#stateOf(now, peer, paths)])));
   }
 
   /** Sends the probes that are due, and passes the current paths on to the routes. Returns each peer's paths. */
-  #plan(now: number): ReadonlyMap<Agreed, readonly PeerWay[]> | undefined {
+  #plan(now: number): ReadonlyMap<Agreed, readonly DirectPeerPath[]> | undefined {
     const ownership = this.#parts.ownership();
     if (ownership === undefined || this.#isEnded) return undefined;
-    const byPeer = new Map(this.#agreed.get().map((peer) => [peer, this.#waysTo(peer, ownership)]));
+    const byPeer = new Map(this.#agreed.get().map((peer) => [peer, this.#pathsTo(peer, ownership)]));
     this.#probe(now, [...byPeer.values()]);
-    const best = [...byPeer.values()].flatMap((ways) => ways.find(({ id }) => this.#probes.isAlive(id)) ?? []);
-    this.#routes.want(now, { ownership, ways: [...byPeer.values()].flat(), best, ejected: this.#ejected });
+    const best = [...byPeer.values()].flatMap((paths) => paths.find(({ id }) => this.#probes.isAlive(id)) ?? []);
+    this.#routes.want(now, { ownership, paths: [...byPeer.values()].flat(), best, ejected: this.#ejected });
     return byPeer;
   }
 
   /** Returns the possible direct paths to a peer, best first: a plain route, then IPIP, then VXLAN. */
-  #waysTo({ key, id, address, hostAddress, tunnelAddresses }: Agreed, ownership: RoutedOwnership): readonly PeerWay[] {
+  #pathsTo(
+    { key, id, address, hostAddress, tunnelAddresses }: Agreed,
+    ownership: RoutedOwnership,
+  ): readonly DirectPeerPath[] {
     const { device, why } = this.#segments.get(address) ?? {};
     if (device === undefined) return [];
-    const way = (carrier: Carrier, hop: DirectNextHop, offered: Ipv4 | undefined): PeerWay => {
+    const path = (carrier: Carrier, hop: DirectNextHop, offered: Ipv4 | undefined): DirectPeerPath => {
       // A host may only claim an address that it owns.
       const target = offered !== undefined && owns(ownership, key, offered) ? offered : undefined;
       return { id: `${id} ${carrier}`, host: id, carrier, hop, target };
@@ -244,21 +247,21 @@ export class RoutedShell {
     // Use only tunnels that the peer has too. Only then does the peer stop its containers from forging tunnel packets.
     const common = this.#tunnels.present.filter((tunnel) => tunnelAddresses?.[tunnel] !== undefined);
     return [
-      ...(why === undefined ? [way("route", { address, device }, hostAddress)] : []),
+      ...(why === undefined ? [path("route", { address, device }, hostAddress)] : []),
       ...common.map((tunnel) => {
         const hop = { address, device: devices[tunnel], ...(tunnel === "vxlan" && { mac: id }) };
-        return way(tunnel, hop, tunnelAddresses?.[tunnel]);
+        return path(tunnel, hop, tunnelAddresses?.[tunnel]);
       }),
     ];
   }
 
   /** Probes each peer's path in use and all better paths, but no worse ones: no tunnel while a plain route works. */
-  #probe(now: number, byPeer: readonly (readonly PeerWay[])[]): void {
+  #probe(now: number, byPeer: readonly (readonly DirectPeerPath[])[]): void {
     const probed = new Map<string, string>();
     const targets = new Map<string, Carrier>();
-    for (const ways of byPeer) {
+    for (const paths of byPeer) {
       let isServed = false;
-      for (const { id, carrier, target } of ways) {
+      for (const { id, carrier, target } of paths) {
         if (target === undefined) continue;
         const address = formatIpv4(target);
         targets.set(address, carrier);
@@ -284,20 +287,20 @@ export class RoutedShell {
     this.#parts.feed({ kind: "fast-path-routes", routes });
   }
 
-  #stateOf(now: number, { address }: Agreed, ways: readonly PeerWay[]): RouteState {
+  #stateOf(now: number, { address }: Agreed, paths: readonly DirectPeerPath[]): RouteState {
     const segment = this.#segments.get(address);
     if (segment === undefined) return notRoutedYet;
     if (segment.device === undefined) return { state: "unavailable", why: segment.why as string };
     const attempts = (["route", ...tunnels] as const).map((carrier): CarrierState => {
-      const way = ways.find((candidate) => candidate.carrier === carrier);
-      if (way !== undefined) return { carrier, state: this.#probedState(now, way), device: way.hop.device };
+      const path = paths.find((candidate) => candidate.carrier === carrier);
+      if (path !== undefined) return { carrier, state: this.#probedState(now, path), device: path.hop.device };
       const why = carrier === "route" ? segment.why : this.#tunnels.whyLacking(carrier);
       return { carrier, state: "unavailable", why: why ?? "the peer does not offer it" };
     });
     return routeStateOf(attempts, { ...this.#parts.settings, address });
   }
 
-  #probedState(now: number, { id, target }: PeerWay): Exclude<CarrierState["state"], "unavailable"> {
+  #probedState(now: number, { id, target }: DirectPeerPath): Exclude<CarrierState["state"], "unavailable"> {
     if (target === undefined) return "unaddressed";
     if (this.#probes.isAlive(id)) return "alive";
     return this.#probes.awaits(now, id) === undefined ? "silent" : "recovering";

@@ -96,7 +96,7 @@ void Datapath::tick() {
   sessions.tick();
   outbox.flush();
   const Activity activity = currentActivity();
-  tickPause_ = activity == Activity::busy ? tickInterval : activity == Activity::awaitingEcho ? patienceMin : restInterval;
+  tickPause_ = activity == Activity::busy ? tickInterval : activity == Activity::awaitingEcho ? timeoutMin : restInterval;
   if (activity == Activity::busy) reports.noteActivity();
   if (now - lastSecond_ >= 1_s) beginSecond();
   reports.reportIfDue();

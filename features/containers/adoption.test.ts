@@ -5,7 +5,7 @@ import type { EventOutput } from "../../base/machine.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import type { IpamStatus } from "../../ipam-crdt/ipam-types.ts";
 import { home, TestMesh } from "../testing/test-mesh.ts";
-import { Adoption, type AdoptionDeps, claimBorne, claimWaitMs } from "./adoption.ts";
+import { Adoption, type AdoptionDeps, claimInUse, claimWaitMs } from "./adoption.ts";
 
 const settled = () => new Promise<void>((resolve) => void setImmediate(resolve));
 
@@ -109,8 +109,8 @@ test("before a container is attached again, what it bears and does not hold is c
     return { ok: true, addresses: [held] };
   };
   const deps = { request } as unknown as AdoptionDeps;
-  await claimBorne(deps, { container: "a", interface: "ethwe" }, [held, lost, foreign]);
+  await claimInUse(deps, { container: "a", interface: "ethwe" }, [held, lost, foreign]);
   expect(asked).toEqual(["lookup", "claim 10.32.0.6", "claim 10.32.0.7"]);
-  await claimBorne(deps, { container: "new", interface: "ethwe" }, []);
+  await claimInUse(deps, { container: "new", interface: "ethwe" }, []);
   expect(asked.length).toBe(3);
 });

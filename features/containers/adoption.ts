@@ -62,10 +62,10 @@ export class Adoption {
     const held = this.#deps
       .ipam()
       .allocations.flatMap(({ owner, addresses }) => addresses.map((address) => nameOf(owner, address)));
-    const borne = attached.flatMap(({ containerId: container, interface: name, addresses }) =>
+    const inUse = attached.flatMap(({ containerId: container, interface: name, addresses }) =>
       addresses.map((address) => ({ owner: { container, interface: name }, address })),
     );
-    const missing = new Map(borne.map((used) => [nameOf(used.owner, used.address), used]));
+    const missing = new Map(inUse.map((used) => [nameOf(used.owner, used.address), used]));
     for (const name of held) missing.delete(name);
     for (const [name, { isClaimed }] of this.#wanted) if (!missing.has(name) && !isClaimed) this.#wanted.delete(name);
     const claims: Promise<void>[] = [];
@@ -122,18 +122,18 @@ export class Adoption {
 }
 
 /**
- * Claims the addresses that a container uses (`borne`) but that are not allocated to it. Call it before attaching the
+ * Claims the addresses that a container uses (`inUse`) but that are not allocated to it. Call it before attaching the
  * container again, or the container would get a second address. A refused claim is retried at the next reconciliation.
  */
-export async function claimBorne(
+export async function claimInUse(
   { request }: Pick<AdoptionDeps, "request">,
   owner: AddressOwner,
-  borne: readonly Cidr[],
+  inUse: readonly Cidr[],
   signal?: AbortSignal,
 ): Promise<void> {
-  if (borne.length === 0) return;
+  if (inUse.length === 0) return;
   const { addresses: held } = await request({ kind: "lookup", owner });
-  for (const address of borne) {
+  for (const address of inUse) {
     if (held.some((cidr) => cidr.address === address.address)) continue;
     await request({ kind: "claim", owner, address }, undefined, signal).catch(() =>
       ignoreError("claim-is-left-to-sweep"),

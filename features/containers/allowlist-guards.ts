@@ -74,7 +74,7 @@ export const martiansTable: TableSpec = {
 };
 
 /** The rules and the sysctl that block Docker's embedded DNS resolver inside a container. */
-export const shutResolver: KernelState = {
+export const resolverBlock: KernelState = {
   tables: [resolverTable, martiansTable],
   sysctls: { "net/ipv4/conf/all/route_localnet": "1" },
 };
@@ -136,7 +136,7 @@ export function allowlistGuards(
       // The container may have been restricted until now, by the list of a network.
       if (plan === undefined)
         return [{ tables: [resolverTable, interfaceTable([])].map((table) => ({ ...table, chains: [] })) }];
-      const { tables = [], ...settings } = plan.hasResolver ? shutResolver : {};
+      const { tables = [], ...settings } = plan.hasResolver ? resolverBlock : {};
       const interfaces = plan.ports === undefined ? [] : [interfaceTable(await kernel.peerIndexesOf(plan.ports))];
       return [{ ...settings, tables: [...tables, ...interfaces] }];
     },

@@ -211,7 +211,7 @@ export class Containers implements Feature {
     if (!this.#table.get(port)?.inside) await this.#followers.get(container.runtime)?.refresh(container.id);
     // Force a rewrite of the state inside the container, so that the command also restores lost routes, such as those
     // of an interface that was down.
-    this.namespaces.doubt(port);
+    this.namespaces.invalidate(port);
     await this.lifeCycle.run({ kind: "report", ports: { [port]: {} }, container, changes });
     const row = this.#table.get(port);
     if (row !== undefined) return { row, warnings: [] as readonly string[] };

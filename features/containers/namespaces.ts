@@ -151,7 +151,7 @@ export class Namespaces implements Feature {
    * Schedules a rewrite of all state in the port's namespace. Call it when the namespace may have lost state, or is
    * about to.
    */
-  doubt(port: string): void {
+  invalidate(port: string): void {
     const written = this.#written.get(port) ?? new Map();
     for (const [owner, plan] of written) if (plan !== undefined) written.set(owner, unknown);
     void this.#configure(port);
@@ -194,7 +194,7 @@ export class Namespaces implements Feature {
     const namespace = await this.#find(row);
     const plan = owner.plan(group);
     if (namespace === undefined || plan === undefined) return false;
-    // `doubt` may have been called meanwhile.
+    // `invalidate` may have been called meanwhile.
     if (!(await owner.update(before, plan, namespace)) || !isUnchanged()) return false;
     this.#note(group, owner, plan);
     return true;

@@ -152,9 +152,9 @@ function sendFromContainer(snapshot: Snapshot, connection: DialledConnection, cl
       const whyNoRoute = (model: Model) => model.whyNoRoute?.(snapshot, client, destination);
       return end(walk, (departure.reason === "no_route" && firstAnswer(snapshot, whyNoRoute)) || departure);
     }
-    const { source, ...way } = departure;
+    const { source, ...entry } = departure;
     const packet = { ...walk.packet, source: walk.packet.source || source };
-    return arrive(snapshot, { ...walk, packet }, { connection, host: hostOf(mesh, client.host), ...way });
+    return arrive(snapshot, { ...walk, packet }, { connection, host: hostOf(mesh, client.host), ...entry });
   });
 }
 

@@ -10,10 +10,10 @@ import type { Contribution, Denial, Model, Stop, Unknown } from "./model.ts";
 import { HostFacts, SharedState, type Snapshot } from "./snapshot.ts";
 
 /** The kinds of record behind a denial: first that of its rule, then those that decide to whom the rule applies. */
-type Grounds = readonly [RestrictionKind, ...RestrictionKind[]];
+type DenialRecordKinds = readonly [RestrictionKind, ...RestrictionKind[]];
 
 /** Whether a host has confirmed the current records of these kinds. `assumed` marks a hypothetical snapshot. */
-type Confirmations = ((host: PeerKey, grounds: Grounds) => boolean) | "assumed";
+type Confirmations = ((host: PeerKey, grounds: DenialRecordKinds) => boolean) | "assumed";
 
 export const confirmations = new SharedState<Confirmations>("confirmations");
 
@@ -29,7 +29,7 @@ export const failureFacts = new HostFacts<v.InferOutput<typeof Failures>>("failu
  * The records on which a denial rests. When a host is removed or confined, its addresses lose their holders and labels,
  * and its routes their gateway. A host that has missed this change still lets them pass.
  */
-const recordsBehind: Partial<Record<DenialReason, Grounds>> = {
+const recordsBehind: Partial<Record<DenialReason, DenialRecordKinds>> = {
   policy_egress: ["policies", "members"],
   policy_ingress: ["policies", "members"],
   confined: ["members", "routes"],
@@ -59,9 +59,9 @@ export function ifEnforced(snapshot: Snapshot, denial: Denial): Stop {
   const isEnforced =
     grounds === undefined ? !snapshot.facts(host.key, failureFacts)?.lacksProtection : hasConfirmed(host.key, grounds);
   if (isEnforced) return denial;
-  const doubt = host.isReachable ? "has not confirmed that it enforces this" : "is offline, and may not enforce this";
+  const caveat = host.isReachable ? "has not confirmed that it enforces this" : "is offline, and may not enforce this";
   return {
-    ...unenforced(host, `${denial.sentence}, but ${host.name} ${doubt}`),
+    ...unenforced(host, `${denial.sentence}, but ${host.name} ${caveat}`),
     expected: { verdict: "denied", reason, host, sentence: denial.sentence, remedy: denial.remedy },
   };
 }

@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { FeatureInput, FeatureOutput } from "../../gossip/survey/survey-types.ts";
-import { type FactsQuestion, pageBytesMax } from "../../gossip/survey/wire.ts";
+import { type FactsQuery, pageBytesMax } from "../../gossip/survey/wire.ts";
 import { home, laptop, office, TestMesh } from "../testing/test-mesh.ts";
 import { FactsExchange } from "./facts-exchange.ts";
 import { HostFacts } from "./snapshot.ts";
@@ -20,7 +20,7 @@ async function fetchFrom(facts: object) {
       const deliver = inboxes.get(input.host);
       if (input.kind === "facts") deliver?.({ kind: "facts-received", host: self, page: input.page });
       if (input.kind === "ask-facts")
-        deliver?.({ kind: "facts-wanted", host: self, question: { after: input.after } as FactsQuestion });
+        deliver?.({ kind: "facts-wanted", host: self, query: { after: input.after } as FactsQuery });
     };
     return new FactsExchange({
       clock: mesh.clock,

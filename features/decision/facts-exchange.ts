@@ -7,9 +7,9 @@ import { joinBytes, utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { isFields, jsonIn } from "../../base/json/values.ts";
 import type { Millis } from "../../base/time.ts";
-import { type FactsQuestion, pageBytesMax } from "../../gossip/survey/wire.ts";
+import { type FactsQuery, pageBytesMax } from "../../gossip/survey/wire.ts";
 import type { FeatureContext } from "../feature.ts";
-import { type Ask, HostQuestions } from "../host-questions.ts";
+import { type Ask, HostQueries } from "../host-queries.ts";
 import type { HostFacts, SnapshotPart } from "./snapshot.ts";
 
 export interface ExchangeDeps extends Pick<FeatureContext, "clock" | "present" | "survey"> {
@@ -37,15 +37,15 @@ const unfinishedMax = 4;
 
 export class FactsExchange {
   readonly #deps: ExchangeDeps;
-  readonly #questions: HostQuestions<Uint8Array>;
+  readonly #queries: HostQueries<Uint8Array>;
   readonly #unfinished = new Map<PeerKey, Uint8Array>();
 
   constructor(deps: ExchangeDeps) {
     this.#deps = deps;
-    this.#questions = new HostQuestions(deps, timeoutMs);
+    this.#queries = new HostQueries(deps, timeoutMs);
     deps.survey.watch((output) => {
-      if (output.kind === "facts-received") this.#questions.received(output.host, output.page);
-      if (output.kind === "facts-wanted") void this.#answer(output.host, output.question);
+      if (output.kind === "facts-received") this.#queries.received(output.host, output.page);
+      if (output.kind === "facts-wanted") void this.#answer(output.host, output.query);
     });
   }
 
@@ -55,7 +55,7 @@ export class FactsExchange {
    */
   async fetch(hosts: readonly PeerKey[], parts: readonly HostFacts<unknown>[]): Promise<FetchedFacts> {
     const budget = { bytes: totalBytesMax, endAt: this.#deps.clock.now() + fetchMsMax };
-    const fetched = await this.#questions.round(hosts, async (host, ask) => {
+    const fetched = await this.#queries.round(hosts, async (host, ask) => {
       const told = jsonIn(await this.#fetchPages(host, ask, budget));
       return [host, validFactsIn(told, parts)] as const;
     });
@@ -76,8 +76,8 @@ export class FactsExchange {
     return undefined;
   }
 
-  async #answer(host: PeerKey, question: FactsQuestion): Promise<void> {
-    const start = Number(question.after) * pageBytesMax;
+  async #answer(host: PeerKey, query: FactsQuery): Promise<void> {
+    const start = Number(query.after) * pageBytesMax;
     const whole =
       start === 0 ? utf8Encode(JSON.stringify(await this.#deps.factsFor(host))) : this.#unfinished.get(host);
     // Without the response, the empty page leaves the requester with invalid JSON, and so without facts.
@@ -86,7 +86,7 @@ export class FactsExchange {
     if (whole !== undefined && page.length === pageBytesMax) this.#unfinished.set(host, whole);
     const [oldest] = this.#unfinished.keys();
     if (oldest !== undefined && this.#unfinished.size > unfinishedMax) this.#unfinished.delete(oldest);
-    this.#deps.survey.send({ kind: "facts", host, question, page });
+    this.#deps.survey.send({ kind: "facts", host, query, page });
   }
 }
 

@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { expect, test } from "vitest";
 import { jsonIn } from "../../base/json/values.ts";
 import type { FeatureInput, FeatureOutput } from "../../gossip/survey/survey-types.ts";
-import type { FactsQuestion } from "../../gossip/survey/wire.ts";
+import type { FactsQuery } from "../../gossip/survey/wire.ts";
 import { home, office, TestMesh } from "../testing/test-mesh.ts";
 import { type DecisionDeps, Decisions } from "./feature.ts";
 import { HostFacts } from "./snapshot.ts";
@@ -31,7 +31,7 @@ test.each([
     survey: { send: sent.resolve, watch: watchers.push.bind(watchers) },
     contributions: () => [{ readings }],
   } as unknown as DecisionDeps);
-  watchers[0]?.({ kind: "facts-wanted", host: office, question: { after: "0" } as FactsQuestion });
+  watchers[0]?.({ kind: "facts-wanted", host: office, query: { after: "0" } as FactsQuery });
   const answer = await sent.promise;
   expect(answer.kind === "facts" && Object.keys(jsonIn(answer.page) as object)).toEqual(expected);
 });

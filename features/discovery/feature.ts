@@ -6,7 +6,7 @@ import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { EndpointsView, Feature, FeatureContext } from "../feature.ts";
 import type { Networks } from "../networks/host-networks.ts";
 import { discoveryHandlers } from "./handlers.ts";
-import { answerLabelQuestions, sharingRowsOf } from "./label-answers.ts";
+import { answerLabelQueries, sharingRowsOf } from "./label-answers.ts";
 import { LabelCopies } from "./label-copies.ts";
 import { LabelFetcher } from "./label-fetcher.ts";
 import type { Listings } from "./listing.ts";
@@ -54,7 +54,7 @@ export class Discovery implements Feature {
     this.#views = views;
     this.handlers = discoveryHandlers({ ...deps, served, views, applied: () => this.#applied(deps) });
 
-    answerLabelQuestions(deps, ownRows);
+    answerLabelQueries(deps, ownRows);
     deps.survey.watch((output) => {
       if (output.kind === "labels-received") copies.accept(output.host, output.page, selection.wanted.get());
     });

@@ -30,13 +30,13 @@ type Deps = Pick<FeatureContext, "survey" | "mayUseNetwork" | "confinement">;
  * Gives a container's details to each member that may use one of the container's networks. The survey has verified the
  * requester's signature, and limits its rate.
  */
-export function answerLabelQuestions(deps: Deps, rows: SharingRows): void {
+export function answerLabelQueries(deps: Deps, rows: SharingRows): void {
   const mayAsk = (host: PeerKey) => (network: number) =>
     deps.mayUseNetwork(host, network) && grantsNetwork(deps.confinement(), network);
   deps.survey.watch((output) => {
     if (output.kind !== "labels-wanted") return;
-    const { host, question } = output;
-    const containers = [...new Set(question.ids)].flatMap((id) => ownDetails(rows, id, mayAsk(host)) ?? []);
-    if (containers.length > 0) deps.survey.send({ kind: "labels", host, question, page: writePage(containers) });
+    const { host, query } = output;
+    const containers = [...new Set(query.ids)].flatMap((id) => ownDetails(rows, id, mayAsk(host)) ?? []);
+    if (containers.length > 0) deps.survey.send({ kind: "labels", host, query, page: writePage(containers) });
   });
 }

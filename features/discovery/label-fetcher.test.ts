@@ -1,9 +1,9 @@
 /** Fetching at the limits. test/simulation/runtimes/discovery.test.ts runs the whole protocol between routers. */
 import { expect, test } from "vitest";
 import type { Millis } from "../../base/time.ts";
-import { labelQuestionsPerSecondMax } from "../../gossip/survey/label-messages.ts";
+import { labelQueriesPerSecondMax } from "../../gossip/survey/label-messages.ts";
 import type { FeatureInput } from "../../gossip/survey/survey-types.ts";
-import { idsPerQuestionMax } from "../../gossip/survey/wire.ts";
+import { idsPerQueryMax } from "../../gossip/survey/wire.ts";
 import type { SharedDetails } from "../containers/shared-labels.ts";
 import { home, office, TestMesh } from "../testing/test-mesh.ts";
 import { bytesPerHostMax, LabelCopies } from "./label-copies.ts";
@@ -29,7 +29,7 @@ async function fetched(count: number, bytes: number) {
   const copies = new LabelCopies(context.store);
   const send = (input: FeatureInput) => {
     if (input.kind !== "ask-labels") return;
-    expect(input.ids.length).toBeLessThanOrEqual(idsPerQuestionMax);
+    expect(input.ids.length).toBeLessThanOrEqual(idsPerQueryMax);
     askedAt.push(mesh.clock.now());
     copies.accept(office, writePage(input.ids.slice(0, 1 + 400_000 / bytes).map(detailsOf)), wanted);
     follow();
@@ -44,16 +44,16 @@ async function fetched(count: number, bytes: number) {
 }
 
 test.each([
-  { count: 600, bytes: 100, questions: 3 },
-  { count: 600, bytes: 2_000, questions: 7 },
-])("$count containers with $bytes bytes of labels take $questions questions", async ({ count, bytes, questions }) => {
+  { count: 600, bytes: 100, queries: 3 },
+  { count: 600, bytes: 2_000, queries: 7 },
+])("$count containers with $bytes bytes of labels take $questions questions", async ({ count, bytes, queries }) => {
   const { askedAt, kept } = await fetched(count, bytes);
-  expect([kept, askedAt.length]).toEqual([count, questions]);
+  expect([kept, askedAt.length]).toEqual([count, queries]);
   expect(askedAt.at(-1)).toBeLessThan(1_000);
 });
 
 test("a host's copies end at their limit, and the questions stay below the other host's rate limit", async () => {
   const { askedAt, kept, isFull } = await fetched(100, 190_000);
   expect([kept, askedAt.length, isFull]).toEqual([Math.ceil(bytesPerHostMax / 190_000), kept, true]);
-  expect(askedAt[labelQuestionsPerSecondMax]).toBeGreaterThan(1_000);
+  expect(askedAt[labelQueriesPerSecondMax]).toBeGreaterThan(1_000);
 });

@@ -6,15 +6,15 @@ import { isDeepStrictEqual } from "node:util";
 import { BackgroundJobs } from "../../base/background-jobs.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
-import { labelQuestionsPerSecondMax } from "../../gossip/survey/label-messages.ts";
-import { idsPerQuestionMax } from "../../gossip/survey/wire.ts";
+import { labelQueriesPerSecondMax } from "../../gossip/survey/label-messages.ts";
+import { idsPerQueryMax } from "../../gossip/survey/wire.ts";
 import type { FeatureContext } from "../feature.ts";
 import type { LabelCopies, Wanted } from "./label-copies.ts";
 
 type Deps = Pick<FeatureContext, "clock" | "survey" | "barrier">;
 
 /** The minimum time between two questions to one host. It keeps this host below the other's rate limit. */
-const pauseMs: Millis = 1_200 / labelQuestionsPerSecondMax;
+const pauseMs: Millis = 1_200 / labelQueriesPerSecondMax;
 /** The time until a question is repeated. It doubles with each repetition. */
 const retryMs = { first: 1_000, max: 30_000 } as const;
 /** The barrier waits for this many unanswered questions, which take 3 s. After `overdue`, 7 s, there is a warning. */
@@ -24,7 +24,7 @@ const unanswered = { awaited: 2, overdue: 3 } as const;
 interface Fetch {
   /** The revision of each missing container, by id. */
   readonly missing: ReadonlyMap<string, number>;
-  questions: number;
+  queries: number;
   cancel(): void;
   /** Releases the barrier. */
   readonly release: () => void;
@@ -61,7 +61,7 @@ export class LabelFetcher {
 
   /** Returns the reachable hosts that have not answered for several seconds. */
   overdue(): readonly PeerKey[] {
-    return [...this.#fetches].flatMap(([host, { questions }]) => (questions > unanswered.overdue ? host : []));
+    return [...this.#fetches].flatMap(([host, { queries }]) => (queries > unanswered.overdue ? host : []));
   }
 
   close(): void {
@@ -81,15 +81,15 @@ export class LabelFetcher {
   #start(host: PeerKey, missing: Fetch["missing"]): void {
     const { clock, survey } = this.#deps;
     const { promise, resolve: release } = Promise.withResolvers<void>();
-    const ids = [...missing.keys()].slice(0, idsPerQuestionMax);
+    const ids = [...missing.keys()].slice(0, idsPerQueryMax);
     const ask = () => {
-      if (fetch.questions >= unanswered.awaited) release();
-      fetch.cancel = clock.after(Math.min(retryMs.first * 2 ** fetch.questions++, retryMs.max), ask);
+      if (fetch.queries >= unanswered.awaited) release();
+      fetch.cancel = clock.after(Math.min(retryMs.first * 2 ** fetch.queries++, retryMs.max), ask);
       this.#askedAt.set(host, clock.now());
       survey.send({ kind: "ask-labels", host, ids });
     };
     const waitMs = (this.#askedAt.get(host) ?? Number.NEGATIVE_INFINITY) + pauseMs - clock.now();
-    const fetch: Fetch = { missing, questions: 0, release, cancel: clock.after(Math.max(0, waitMs), ask) };
+    const fetch: Fetch = { missing, queries: 0, release, cancel: clock.after(Math.max(0, waitMs), ask) };
     this.#fetches.set(host, fetch);
     this.#jobs.add(promise);
   }

@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import { utf8Encode } from "../../base/bytes.ts";
 import { jsonIn } from "../../base/json/values.ts";
-import { idsPerQuestionMax, labelPageBytesMax } from "../../gossip/survey/wire.ts";
+import { idsPerQueryMax, labelPageBytesMax } from "../../gossip/survey/wire.ts";
 import { detailsBytesMax, jsonBytesOf, SharedDetails } from "../containers/shared-labels.ts";
 import { validItems } from "../shared-value.ts";
 
@@ -11,7 +11,7 @@ const Bounded = v.pipe(
   v.check((details) => jsonBytesOf(details) <= detailsBytesMax),
 );
 const Page = v.fallback(
-  validItems<SharedDetails>(Bounded, idsPerQuestionMax, ({ id }) => id),
+  validItems<SharedDetails>(Bounded, idsPerQueryMax, ({ id }) => id),
   [],
 );
 

@@ -394,20 +394,20 @@ export class MeshNames {
     const { counts, transport } = this.server;
     const listening = this.#listening;
     const { self } = this.#deps;
-    const names = [...this.#hosts].flatMap(([, { records, isAway: away }]) =>
+    const names = [...this.#hosts].flatMap(([, { records, isAway: offline }]) =>
       [...records].flatMap(([{ hostId, hostName, name: container }, list]) =>
         list.map((record) => ({
           ...this.viewOf(record),
           ...(container !== undefined && { container }),
           host: { id: hostId, name: hostName },
-          away,
+          offline,
           ...(this.server.index.winnerOver(record) && { overridden: true }),
         })),
       ),
     );
     const ofRoutes = this.routeNames
       .all()
-      .map((record) => ({ ...this.viewOf(record), host: this.#hostView(record.host), away: false }));
+      .map((record) => ({ ...this.viewOf(record), host: this.#hostView(record.host), offline: false }));
     const approvals = this.#approvals.all().flatMap(([{ host, id }]) => {
       const name = approvedName(id);
       return name === undefined ? [] : [{ name, host: this.#hostView(host) }];

@@ -42,7 +42,7 @@ const ownMark = 0x6783;
 const tableName = "weave_dns";
 
 /** The timeout for a query to Docker's resolver, which itself waits 4 seconds for each of up to three servers. */
-export const dockersPatienceMs: Millis = 12_000;
+export const dockerResolverTimeoutMs: Millis = 12_000;
 
 export const heartbeatEveryMs: Millis = 500;
 /** How long queries are still diverted to a router that sends no heartbeats. musl gives up after 5 seconds. */
@@ -77,7 +77,7 @@ export class SandboxResolver {
   netns: string;
   /** The sockets in that namespace from which UDP queries are forwarded to Docker's resolver. */
   readonly querySockets = new QuerySockets(() => datagramSocketOn(connectIn(this.netns, false), 4), {
-    timeoutMs: dockersPatienceMs,
+    timeoutMs: dockerResolverTimeoutMs,
   });
   readonly #held: HeldSockets;
   readonly #descriptors: Readonly<Record<"udp" | "tcp" | "nftables", number>>;

@@ -14,12 +14,12 @@ import { ClientQuota } from "./client-quota.ts";
 import { newDatagramSocket } from "./datagram-socket.ts";
 import { numberedAs, passedOn, questionEnd } from "./query.ts";
 import { QuerySockets } from "./query-sockets.ts";
-import { connectIn, dockersPatienceMs, type SandboxResolver } from "./sandbox.ts";
+import { connectIn, dockerResolverTimeoutMs, type SandboxResolver } from "./sandbox.ts";
 import { DnsFrameReader, framed } from "./stream.ts";
 import { uncached } from "./uncached.ts";
 
 const port = 53;
-const patienceMs = 2_000;
+const upstreamTimeoutMs = 2_000;
 /**
  * How often an unanswered UDP query is sent again. A client's own retry only joins the pending query, so it cannot make
  * up for a lost datagram.
@@ -46,11 +46,11 @@ export interface Via {
 
 export class Upstream {
   readonly #isOwn: (address: string) => boolean;
-  readonly #underWay = new Map<string, Promise<Buffer | undefined>>();
+  readonly #inProgress = new Map<string, Promise<Buffer | undefined>>();
   readonly #quota = new ClientQuota(queriesMax);
   readonly #sockets = {
-    IPv4: new QuerySockets(() => newDatagramSocket(4), { timeoutMs: patienceMs, resendMs }),
-    IPv6: new QuerySockets(() => newDatagramSocket(6), { timeoutMs: patienceMs, resendMs }),
+    IPv4: new QuerySockets(() => newDatagramSocket(4), { timeoutMs: upstreamTimeoutMs, resendMs }),
+    IPv6: new QuerySockets(() => newDatagramSocket(6), { timeoutMs: upstreamTimeoutMs, resendMs }),
   };
   #servers: readonly string[] = [];
   #readAt = Number.NEGATIVE_INFINITY;
@@ -101,8 +101,8 @@ export class Upstream {
   #askOnce(query: Buffer, isStream: boolean, via: Via): Promise<Buffer | undefined> {
     const key = `${via.server ?? via.sandbox?.netns ?? via.chosen?.join()} ${isStream} ${query.toString("latin1", 2)}`;
     const asked =
-      this.#underWay.get(key) ?? this.#askAll(query, isStream, via).finally(() => this.#underWay.delete(key));
-    this.#underWay.set(key, asked);
+      this.#inProgress.get(key) ?? this.#askAll(query, isStream, via).finally(() => this.#inProgress.delete(key));
+    this.#inProgress.set(key, asked);
     return asked;
   }
 
@@ -165,7 +165,7 @@ function askByTcp(server: string, query: Buffer, netns?: string): Promise<Buffer
       socket.destroy();
       resolve(response);
     };
-    socket.setTimeout(netns === undefined ? patienceMs : dockersPatienceMs, () => end(undefined));
+    socket.setTimeout(netns === undefined ? upstreamTimeoutMs : dockerResolverTimeoutMs, () => end(undefined));
     socket.on("error", () => end(undefined));
     socket.once("close", () => end(undefined));
     socket.on("data", (data: Buffer) => {

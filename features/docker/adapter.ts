@@ -177,7 +177,7 @@ export class DockerAdapter implements RuntimeAdapter {
     this.files = new DaemonFiles(() => api.find(), files);
     this.#hostNameServers = hostNameServers;
     this.networks = new KnownNetworks(store, allowlists, () =>
-      this.#read<NetworkInspectInfo[]>("/networks", this.#patienceMs),
+      this.#read<NetworkInspectInfo[]>("/networks", this.#replyTimeoutMs),
     );
   }
 
@@ -375,13 +375,15 @@ export class DockerAdapter implements RuntimeAdapter {
   async containerOfEndpoint(networkId: string, endpoint: string): Promise<StartingContainer | undefined> {
     const network = await this.#read<NetworkInspectInfo>(
       `/networks/${encodeURIComponent(networkId)}`,
-      this.#patienceMs,
+      this.#replyTimeoutMs,
     );
     const name = Object.values(network?.Containers ?? {}).find((sent) => sent?.EndpointID === endpoint)?.Name;
     if (network === undefined || !name) return undefined;
     // Ask Docker instead of using the cached containers, because Docker sends no event when a stopped container joins a
     // network.
-    const container = (await this.listContainers({ name: [name] }, this.#patienceMs))?.find((own) => own.name === name);
+    const container = (await this.listContainers({ name: [name] }, this.#replyTimeoutMs))?.find(
+      (own) => own.name === name,
+    );
     if (container === undefined) return undefined;
     const own = [parseDockerNetwork(network)];
     // Read the other networks afresh, because the event about a network that was just recreated may not have arrived
@@ -463,7 +465,7 @@ export class DockerAdapter implements RuntimeAdapter {
   }
 
   /** How long the router waits for an answer while Docker waits for its plugin. */
-  get #patienceMs(): Millis {
+  get #replyTimeoutMs(): Millis {
     return this.isUp ? busyMs : startingMs;
   }
 

@@ -67,7 +67,7 @@ export class EgressPorts {
    * The egress ports to which the gate (host/filter/gate.ts) is attached. That eBPF program blocks a container's port
    * until firewall rules open it.
    */
-  readonly #shut = new Set<string>();
+  readonly #blocked = new Set<string>();
   #gatedBridge: number | undefined;
   /** The table that currently blocks unknown ports, or "none". Undefined if the kernel's state is unknown. */
   #held: TableSpec | "none" | undefined;
@@ -257,13 +257,13 @@ export class EgressPorts {
   }
 
   async #report({ hostInterface: port }: EndpointRow, found: EgressInterface | undefined): Promise<void> {
-    if (found !== undefined) await this.#shutPort(found.port);
+    if (found !== undefined) await this.#blockPort(found.port);
     await this.#deps.overlay.containers.lifeCycle.run({ kind: "reportEgress", port, found });
   }
 
-  async #shutPort(port: string): Promise<void> {
-    if (!this.#shut.has(port)) await this.#kernel.gateDevice(this.#deps.kernel, port, "container");
-    this.#shut.add(port);
+  async #blockPort(port: string): Promise<void> {
+    if (!this.#blocked.has(port)) await this.#kernel.gateDevice(this.#deps.kernel, port, "container");
+    this.#blocked.add(port);
   }
 
   /**
@@ -279,10 +279,10 @@ export class EgressPorts {
     if (this.#areRulesCurrent && isDeepStrictEqual(guarded, this.#guarded)) return;
     this.#areRulesCurrent = false;
     const fresh = ours.filter((egress) => !isDeepStrictEqual(egress, this.#guarded.get(egress.port)));
-    for (const { port } of fresh) await this.#shutPort(port);
+    for (const { port } of fresh) await this.#blockPort(port);
     for (const port of foreign)
       if (!this.#isForeign(port)) await kernel.gateDevice(this.#deps.kernel, port, "foreignPort");
-    for (const port of this.#shut) if (guarded.get(port) === undefined) this.#shut.delete(port);
+    for (const port of this.#blocked) if (guarded.get(port) === undefined) this.#blocked.delete(port);
     const opened = fresh.filter(({ addresses }) => addresses.length > 0);
     await Promise.all([this.#deps.spoofing.guardEgressPorts({ ours, foreign }), kernel.pinForwardingEntries(opened)]);
     this.#guarded = guarded;

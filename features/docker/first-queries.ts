@@ -19,7 +19,7 @@ import { WeaveError } from "../../base/error.ts";
 import { event } from "../../base/machine.ts";
 import { type Sandbox, sandboxOf } from "../../host/containers/attachment.ts";
 import { assertNoOtherNetworks, egressLabel } from "../containers/allowlist.ts";
-import { shutResolver } from "../containers/allowlist-guards.ts";
+import { resolverBlock } from "../containers/allowlist-guards.ts";
 import type { Namespace } from "../containers/container-kernel.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { ContainerOverlay } from "../containers/overlay.ts";
@@ -75,7 +75,7 @@ export class FirstQueries {
         const needsServer = this.#server !== undefined && (row.isInternal || this.#server.isNeeded(row));
         if (this.#overlay.containers.allowlists.mayBeRestricted(row) || needsServer)
           await this.#holdStart(row, sandbox.key, waitingName);
-      } else if (this.#overlay.containers.allowlists.mayBeRestricted(row)) await this.#shutNow(row, sandbox.key);
+      } else if (this.#overlay.containers.allowlists.mayBeRestricted(row)) await this.#blockNow(row, sandbox.key);
     } catch (error) {
       this.#fail(row, error as Error);
     }
@@ -113,10 +113,10 @@ export class FirstQueries {
     this.#event(event("warn", "docker-dns-incomplete", { reason: message }));
   }
 
-  async #shutNow(row: EndpointRow, key: string): Promise<void> {
+  async #blockNow(row: EndpointRow, key: string): Promise<void> {
     const namespace = await this.#overlay.containers.kernel.namespaceOfSandbox(key);
     if (namespace === undefined) throw new Error("its network namespace has ended");
-    await this.#shutIfRestricted(row, key, {
+    await this.#blockIfRestricted(row, key, {
       id: row.description?.id ?? (await this.#containerIn(namespace)),
       ...namespace,
     });
@@ -124,12 +124,12 @@ export class FirstQueries {
 
   async #prepare(row: EndpointRow, key: string, paused: readonly Paused[]): Promise<void> {
     const container = this.#among(paused, row);
-    if (container !== undefined && !(await this.#shutIfRestricted(row, key, container)))
+    if (container !== undefined && !(await this.#blockIfRestricted(row, key, container)))
       await this.#server?.enter(key, container);
   }
 
   /** Blocks Docker's resolver if the container has an allowlist. Returns whether it has one. */
-  async #shutIfRestricted(row: EndpointRow, key: string, { id, netns }: Paused): Promise<boolean> {
+  async #blockIfRestricted(row: EndpointRow, key: string, { id, netns }: Paused): Promise<boolean> {
     const { kernel, stored, allowlists } = this.#overlay.containers;
     // Include the networks that Docker has connected since the start was paused.
     const sharing = this.#overlay.endpoints.all().filter((other) => sandboxOf(other) === key);
@@ -143,7 +143,7 @@ export class FirstQueries {
       list,
       others.map((name) => `the network ${name}`),
     );
-    await kernel.writeInside(netns, egressLabel, shutResolver);
+    await kernel.writeInside(netns, egressLabel, resolverBlock);
     return true;
   }
 

@@ -98,8 +98,8 @@ export class DockerResolvers implements NamespaceOwner<string> {
    * may have led through the process of the previous dockerd.
    */
   async takeOver(): Promise<void> {
-    const shut = this.#restrictedSandboxes(this.#overlay.endpoints.all());
-    for (const key of this.#sandboxes().difference(shut)) {
+    const blocked = this.#restrictedSandboxes(this.#overlay.endpoints.all());
+    for (const key of this.#sandboxes().difference(blocked)) {
       const namespace = await this.#overlay.containers.kernel.namespaceOfSandbox(key);
       if (namespace !== undefined && this.#sandboxes().has(key) && !this.#failures.has(key))
         await this.states(key, namespace).catch(() => ignoreError("dns-redirection-is-retried"));

@@ -114,7 +114,7 @@ async function locked(
   );
   // Start the timeout only after Docker has answered a ping, which needs no lock, because on a busy host all answers
   // are late.
-  const patience = adapter.answers().then(() => clock.sleep(timeoutMs + 2 * containers.length));
-  await Promise.race([Promise.all(answers), patience]);
+  const deadline = adapter.answers().then(() => clock.sleep(timeoutMs + 2 * containers.length));
+  await Promise.race([Promise.all(answers), deadline]);
   return [...silent];
 }

@@ -24,7 +24,7 @@ export interface AskOptions {
   readonly onOutcome?: (host: PeerKey, outcome: HostOutcome) => void;
 }
 
-export type EnforcementDeps = MeshQuestions &
+export type EnforcementDeps = MeshQueries &
   Pick<
     FeatureContext,
     | "self"
@@ -40,7 +40,7 @@ export type EnforcementDeps = MeshQuestions &
     | "peerKeyOf"
   >;
 
-export interface MeshQuestions {
+export interface MeshQueries {
   /** The current versions of the restricting records of each kind. */
   readonly restrictions: Readonly<Record<RestrictionKind, Input<readonly RecordVersionView[]>>>;
   /** Asks hosts whether they have applied the records, until none is pending or the time is up. It never rejects. */

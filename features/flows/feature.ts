@@ -28,7 +28,7 @@ import { parseIp } from "../../base/ip.ts";
 import { event } from "../../base/machine.ts";
 import type { Millis } from "../../base/time.ts";
 import type { FeatureOutput } from "../../gossip/survey/survey-types.ts";
-import type { AnnouncedProbe, PageQuestion } from "../../gossip/survey/wire.ts";
+import type { AnnouncedProbe, PageQuery } from "../../gossip/survey/wire.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { dnsPort, serverPorts } from "../../host/filter/dns-ports.ts";
@@ -278,7 +278,7 @@ export class HostFlows {
   #surveyed(output: FeatureOutput): void {
     if (output.kind === "flow-page-received") this.#others.received(output.host, output.page);
     else if (output.kind === "flow-page-wanted")
-      this.#answer(output.host, output.question).catch(() => ignoreError("flow-page-is-asked-again"));
+      this.#answer(output.host, output.query).catch(() => ignoreError("flow-page-is-asked-again"));
     else if (output.kind === "probe-announced") {
       // A host may announce probes only from its own addresses, so that it cannot hide the flows of other hosts.
       const sender = this.#deps.host(output.host)?.id;
@@ -349,9 +349,9 @@ export class HostFlows {
     return { heading, flows: flows.map(stateUpdater(this.#deps.lists.all())) };
   }
 
-  async #answer(host: PeerKey, question: PageQuestion): Promise<void> {
-    const { heading, flows } = await this.#page(question.after, pageFlowBytesMax);
-    this.#deps.survey.send({ kind: "flow-page", host, question, page: utf8Encode(recordedLinesOf(heading, flows)) });
+  async #answer(host: PeerKey, query: PageQuery): Promise<void> {
+    const { heading, flows } = await this.#page(query.after, pageFlowBytesMax);
+    this.#deps.survey.send({ kind: "flow-page", host, query, page: utf8Encode(recordedLinesOf(heading, flows)) });
   }
 
   async #announce(probes: ProbesRequest["probes"]): Promise<{ readonly done: true }> {
@@ -389,7 +389,7 @@ export class HostFlows {
     const { mac } = this.#deps;
     const past: Past = {
       ends: this.#holders.endsFinder((client, address) => this.#nameOf(client, address)),
-      verdict: this.#verdicts.judge(counts.flows.length > entriesPerSlice),
+      verdict: this.#verdicts.evaluate(counts.flows.length > entriesPerSlice),
       isOwn: (key, grown) =>
         grown.some((flow) => this.#isOwnService(flow) || this.#isResolverQuery(flow, past)) ||
         this.#probes.excuse(key, grown),

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { CountedFlow } from "./flow-counters.ts";
 import { FlowTable, type Past } from "./flow-table.ts";
-import type { Judgement } from "./verdicts.ts";
+import type { FlowEvaluation } from "./verdicts.ts";
 
 const counted = (packets: number, rest: Partial<CountedFlow> = {}): CountedFlow => ({
   family: "inet",
@@ -119,7 +119,7 @@ test("a connection keeps its verdict, and new ones with another verdict or anoth
   ]);
 });
 
-const deciding = (verdict: Judgement): Past => ({ ...past, verdict: () => verdict });
+const deciding = (verdict: FlowEvaluation): Past => ({ ...past, verdict: () => verdict });
 const dropped = deciding({ verdict: "denied", reason: "not_exposed", policies: [] });
 const rejected = deciding({ verdict: "denied", reason: "egress_label", policies: [] });
 const undecided = deciding({ verdict: "unknown", reason: "host_facts", policies: [] });

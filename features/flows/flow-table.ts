@@ -18,7 +18,7 @@ import { chargedEndOf, connectionKeyOf, flowEndKey } from "./flow-identity.ts";
 import { isPortless } from "./flow-sets.ts";
 import type { ResolvedFlowEnds } from "./holders.ts";
 import { protocolName } from "./protocols.ts";
-import { type FlowVerdict, type Judgement, unenforced } from "./verdicts.ts";
+import { type FlowEvaluation, type FlowVerdict, unenforced } from "./verdicts.ts";
 
 export interface Amount {
   readonly packets: number;
@@ -28,7 +28,7 @@ export interface Amount {
 /** Tells who had a flow's addresses, and what the verdict on it was, at a given time since the last reading. */
 export interface Past {
   ends(flow: FlowKey, time: Millis): ResolvedFlowEnds;
-  verdict(flow: FlowKey, ends: ResolvedFlowEnds, time: Millis): Judgement;
+  verdict(flow: FlowKey, ends: ResolvedFlowEnds, time: Millis): FlowEvaluation;
   /** Whether a flow key's new packets are weave's own traffic, such as probes, which is not reported as a flow. */
   isOwn(key: string, grown: readonly CountedFlow[]): boolean;
 }
@@ -47,8 +47,8 @@ export interface Flow extends Beginning, Pick<FlowView, "protocol" | "port" | "a
   readonly lastAt: Millis;
 }
 
-/** A flow with the text of its key in the kernel. See `Judgement` for `needsSilence`. */
-interface JudgedFlow {
+/** A flow with the text of its key in the kernel. See `FlowEvaluation` for `needsSilence`. */
+interface EvaluatedFlow {
   readonly key: string;
   readonly flow: Flow;
   readonly needsSilence: boolean;
@@ -103,7 +103,7 @@ export class FlowTable {
    */
   #passed = new Map<string, Beginning>();
   /** The denied flows whose answers may still have been on their way at the last reading. */
-  #held: readonly JudgedFlow[] = [];
+  #held: readonly EvaluatedFlow[] = [];
   #missedBefore = 0;
   #readAt: Millis | undefined;
   #slices: readonly Slice[] = [];
@@ -123,13 +123,13 @@ export class FlowTable {
     past: Past,
   ): Promise<readonly Flow[]> {
     const { hasClient, hasServer, grownByKey } = await this.#compare(counts.flows);
-    const held: JudgedFlow[] = [];
+    const held: EvaluatedFlow[] = [];
     const seen = new Map<string, Flow>();
-    const place = (judged: JudgedFlow) => {
-      const { flow, needsSilence } = judged;
+    const place = (evaluated: EvaluatedFlow) => {
+      const { flow, needsSilence } = evaluated;
       // Flows to different addresses of one DNS name stay separate here, because each address may have other names too.
       const name = `${nameOf(flow)} ${flow.to.address}`;
-      if (needsSilence && now - flow.lastAt < silenceMs) held.push(judged);
+      if (needsSilence && now - flow.lastAt < silenceMs) held.push(evaluated);
       else seen.set(name, merged(seen.get(name), flow));
     };
     await forEachInSlices(this.#held, (earlier) => {
@@ -200,7 +200,12 @@ export class FlowTable {
   }
 
   /** Converts one key's new packets to flows. */
-  #flowsOf(grown: Grown, { hasClient, hasServer }: Senders, weight: number, past: Past): readonly (Flow & Judgement)[] {
+  #flowsOf(
+    grown: Grown,
+    { hasClient, hasServer }: Senders,
+    weight: number,
+    past: Past,
+  ): readonly (Flow & FlowEvaluation)[] {
     const hasAnswer = grown.some(showsAnswer);
     const returnedAt = maxOf(grown.filter(isReturn).map(({ lastAt }) => lastAt));
     // Process the opening packets first, because the other packets belong to the flow that they open.
@@ -230,7 +235,7 @@ export class FlowTable {
     counted: CountedFlow,
     { hasReturn, hasServer, hasAnswer }: Evidence,
     past: Past,
-  ): ResolvedFlowEnds & Judgement {
+  ): ResolvedFlowEnds & FlowEvaluation {
     const { kind, family, protocol, lastAt } = counted;
     const { from, to } = past.ends(counted, lastAt);
     const passed = this.#passed.get(textOfKey(counted));

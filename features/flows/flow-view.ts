@@ -9,14 +9,14 @@ export function recordedView(flow: Flow, now: Millis): RecordedFlowView {
   const viewOf = ({ id: _id, ...end }: ResolvedFlowEnd): FlowEndView => end;
   const firstMs = Math.round(Math.max(0, now - flow.firstAt));
   const lastMs = Math.round(Math.max(0, now - flow.lastAt));
-  const judged = {
+  const evaluated = {
     verdict,
     ...(reason && { reason }),
     policies,
     ...(missing && { missing }),
     ...(remedy && { remedy }),
   };
-  return { from: viewOf(flow.from), to: viewOf(flow.to), protocol, port, firstMs, lastMs, ...judged, answered };
+  return { from: viewOf(flow.from), to: viewOf(flow.to), protocol, port, firstMs, lastMs, ...evaluated, answered };
 }
 
 export function flowView(flow: Flow, now: Millis, holders: Holders): FlowView {

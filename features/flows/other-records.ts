@@ -10,7 +10,7 @@ import { pushAll } from "../../base/lists.ts";
 import type { Millis } from "../../base/time.ts";
 import { listField } from "../../base/wire-fields.ts";
 import { cursorLengthMax, pageBytesMax } from "../../gossip/survey/wire.ts";
-import { type Ask, HostQuestions, type QuestionDeps } from "../host-questions.ts";
+import { type Ask, HostQueries, type QueryDeps } from "../host-queries.ts";
 import { lineBytesMax, milliseconds, readLines, sentence } from "./recorded-lines.ts";
 import { recordedReasonsMax, weekMs, weekRecordBytesMax } from "./week-record.ts";
 
@@ -20,7 +20,7 @@ export interface NamedHost {
   readonly name: string;
 }
 
-interface Deps extends QuestionDeps {
+interface Deps extends QueryDeps {
   /** Requests the page after the cursor `after` from a host. The reply arrives through `OtherRecords.received`. */
   ask(host: PeerKey, after: string): void;
 }
@@ -42,7 +42,7 @@ export const pageFlowBytesMax = pageBytesMax - 32_768;
 const pagesMax = 2 * Math.ceil(weekRecordBytesMax / (pageFlowBytesMax - lineBytesMax));
 /** The maximum bytes fetched from all hosts together. It is below the response size that an API client accepts. */
 const answerBytesMax = 48 * 1_024 * 1_024;
-const patienceMs: Millis = 4_000;
+const timeoutMs: Millis = 4_000;
 
 type Page = Uint8Array | "refused";
 
@@ -52,11 +52,11 @@ export function emptyRecord({ id, name }: Omit<NamedHost, "key">, state: FlowRec
 
 export class OtherRecords {
   readonly #deps: Deps;
-  readonly #questions: HostQuestions<Page>;
+  readonly #queries: HostQueries<Page>;
 
   constructor(deps: Deps) {
     this.#deps = deps;
-    this.#questions = new HostQuestions(deps, patienceMs);
+    this.#queries = new HostQueries(deps, timeoutMs);
   }
 
   /**
@@ -68,12 +68,12 @@ export class OtherRecords {
     // hosts.
     if (hosts.length === 0) return Promise.resolve([]);
     const budget = { bytes: answerBytesMax };
-    return this.#questions.round(hosts, (host, ask) => this.#recordOf(host, ask, budget));
+    return this.#queries.round(hosts, (host, ask) => this.#recordOf(host, ask, budget));
   }
 
   /** Takes a host's reply to a request for a page. `page` is undefined if the host has refused the request. */
   received(host: PeerKey, page: Uint8Array | undefined): void {
-    this.#questions.received(host, page ?? "refused");
+    this.#queries.received(host, page ?? "refused");
   }
 
   async #recordOf(host: NamedHost, ask: Ask<Page>, budget: { bytes: number }): Promise<FlowRecordView> {

@@ -21,7 +21,7 @@ import { protocolName } from "./protocols.ts";
 /** The verdict on a flow whose packets do not show that it has passed. */
 export type FlowVerdict = Pick<FlowView, "verdict" | "reason" | "policies" | "missing" | "remedy">;
 
-export interface Judgement extends FlowVerdict {
+export interface FlowEvaluation extends FlowVerdict {
   /**
    * Marks a denial by another host. This host cannot know which rules were in force there when the packet arrived, so
    * the denial stands only if the server stays silent.
@@ -80,7 +80,7 @@ export class FlowVerdicts {
    * Captures the present state, and returns the function that judges one reading's flows.
    * @param isSliced whether the state may change while that function is in use
    */
-  judge(isSliced: boolean): (flow: FlowKey, ends: ResolvedFlowEnds, time: Millis) => Judgement {
+  evaluate(isSliced: boolean): (flow: FlowKey, ends: ResolvedFlowEnds, time: Millis) => FlowEvaluation {
     this.capture();
     // The present state is read afresh, because some facts change without a notification, such as resolved addresses.
     const present = isSliced ? this.#deps.decisions.capture() : this.#deps.decisions.local();
@@ -116,7 +116,7 @@ export class FlowVerdicts {
     snapshot: Snapshot,
     { client, server, protocol: number, port }: FlowKey,
     ends: ResolvedFlowEnds,
-  ): Judgement {
+  ): FlowEvaluation {
     const { self, decisions } = this.#deps;
     const name = protocolName(number);
     const protocol = (port === undefined ? undefined : protocols[name]) ?? (name.startsWith("icmp") ? "icmp" : "other");
@@ -145,7 +145,7 @@ export class FlowVerdicts {
   }
 }
 
-function verdictOf(decision: Decision, protocol: DecisionProtocol, self: PeerKey): Judgement {
+function verdictOf(decision: Decision, protocol: DecisionProtocol, self: PeerKey): FlowEvaluation {
   const denying = decision.policies.find(({ allowed }) => !allowed);
   const policies = denying?.policies ?? [...new Set(decision.policies.flatMap((finding) => finding.policies))];
   if (decision.verdict === "allowed") return { verdict: "allowed", policies: denying ? [] : policies };

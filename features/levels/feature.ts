@@ -112,7 +112,7 @@ export class FeatureLevels implements Feature {
 
   /** False if this host cannot read a record of this kind, so that it does not know what other hosts enforce. */
   readsAll(kind: RestrictionKind): boolean {
-    return !this.#problems.get().some(({ subject }) => subjects[subject].some((doubted) => doubted === kind));
+    return !this.#problems.get().some(({ subject }) => subjects[subject].some((affected) => affected === kind));
   }
 
   /** Returns the state that `decide` needs. */
@@ -183,8 +183,8 @@ export class FeatureLevels implements Feature {
     const host = members().hosts.find(({ peer }) => peer === self)?.name ?? "this host";
     const texts = problems.map(({ subject, cause, duty }) => {
       // The kernel may have rejected the very rules that block.
-      const isInDoubt = subjects[subject].some((kind) => barrier.failures(kind, this.#activities).length > 0);
-      return isInDoubt
+      const isUncertain = subjects[subject].some((kind) => barrier.failures(kind, this.#activities).length > 0);
+      return isUncertain
         ? `${cause}, but ${host} may have failed to ${duty.verb} ${duty.object}`
         : `${cause}, so ${host} ${duty.verb}s ${duty.object}`;
     });

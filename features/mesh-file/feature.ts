@@ -40,12 +40,12 @@ export class MeshFileFeature implements Feature {
     });
   }
 
-  #answer({ host, question }: Extract<SettingsOutput, { readonly kind: "settings-wanted" }>): void {
+  #answer({ host, query }: Extract<SettingsOutput, { readonly kind: "settings-wanted" }>): void {
     const whole = utf8Encode(JSON.stringify(ownSettings(this.#deps)));
     // Truncated settings would look complete, so oversized settings are sent as an empty response. That is invalid,
     // and makes `weave export` fail with this host's name.
     const settings = whole.length <= pageBytesMax ? whole : new Uint8Array();
-    this.#deps.survey.send({ kind: "settings", host, question, settings });
+    this.#deps.survey.send({ kind: "settings", host, query, settings });
   }
 
   #members() {

@@ -7,22 +7,22 @@ import { HostSettings } from "../../api/mesh-file.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { jsonIn } from "../../base/json/values.ts";
 import type { Millis } from "../../base/time.ts";
-import { HostQuestions, type QuestionDeps } from "../host-questions.ts";
+import { HostQueries, type QueryDeps } from "../host-queries.ts";
 
-interface Deps extends QuestionDeps {
+interface Deps extends QueryDeps {
   /** Sends a request for the host's settings. The response arrives at `OtherSettings.received`. */
   ask(host: PeerKey): void;
 }
 
-const patienceMs: Millis = 3_000;
+const timeoutMs: Millis = 3_000;
 
 export class OtherSettings {
   readonly #deps: Deps;
-  readonly #questions: HostQuestions<Uint8Array>;
+  readonly #queries: HostQueries<Uint8Array>;
 
   constructor(deps: Deps) {
     this.#deps = deps;
-    this.#questions = new HostQuestions(deps, patienceMs);
+    this.#queries = new HostQueries(deps, timeoutMs);
   }
 
   /**
@@ -30,7 +30,7 @@ export class OtherSettings {
    * seconds, or sends an invalid response.
    */
   fetch(hosts: readonly PeerKey[]): Promise<readonly { key: PeerKey; settings: HostSettings | null }[]> {
-    return this.#questions.round(hosts, async (key, ask) => {
+    return this.#queries.round(hosts, async (key, ask) => {
       const answer = await ask(key, () => this.#deps.ask(key));
       const parsed = answer && v.safeParse(HostSettings, jsonIn(answer), { abortEarly: true });
       return { key, settings: parsed?.success ? parsed.output : null };
@@ -38,6 +38,6 @@ export class OtherSettings {
   }
 
   received(host: PeerKey, answer: Uint8Array): void {
-    this.#questions.received(host, answer);
+    this.#queries.received(host, answer);
   }
 }

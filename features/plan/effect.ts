@@ -12,7 +12,7 @@ import { type PodPeer, podPeersOf } from "../policy/objects/policy.ts";
 import { selects } from "../policy/objects/selector.ts";
 import type { ObservedConnection, ObservedEnd } from "../suggest/connections.ts";
 import { recordedCluster } from "../suggest/services.ts";
-import { questionMaker, type ServerNames } from "./questions.ts";
+import { queryMaker, type ServerNames } from "./queries.ts";
 
 export interface PlannedChange {
   readonly before: Snapshot;
@@ -56,25 +56,25 @@ export function effectsOf(
   change: PlannedChange,
   names: ServerNames,
 ): (connection: ObservedConnection) => readonly PlanEffect[] {
-  const questionsFor = questionMaker(change.before, change.after, names);
+  const queriesFor = queryMaker(change.before, change.after, names);
   const selectors = newSelectorsOf(change);
   return (connection) => {
     const { from, to, protocol, port, lastMs } = connection;
     const isSubject = (end: ObservedEnd) => end.namespace !== undefined && recordedCluster(end) === undefined;
     if (change.isOfPolicies && !isSubject(from) && !isSubject(to)) return [];
-    const { endpoints, questions } = questionsFor(connection);
+    const { endpoints, queries } = queriesFor(connection);
     const [before, after] = [change.before, change.after].map((snapshot) =>
       withEndpoints(assumingEnforcement(snapshot), endpoints),
     ) as [Snapshot, Snapshot];
     const hiding = [from, to].find((end) => isSubject(end) && selectors.some((peer) => testsHiddenValue(peer, end)));
-    const results = questions.flatMap((question) => {
-      const old = verdictOn(before, question, connection);
-      const next = hiding === undefined ? verdictOn(after, question, connection) : hiddenBy(hiding);
+    const results = queries.flatMap((query) => {
+      const old = verdictOn(before, query, connection);
+      const next = hiding === undefined ? verdictOn(after, query, connection) : hiddenBy(hiding);
       // The policies allow the connection on both sides, so the missing facts have no bearing on this change.
       if (change.isOfPolicies && [old, next].every((side) => side.verdict === "allowed" || side.hasPassedAllChecks))
         return [];
-      const isInDoubt = next.verdict === "denied" && change.mayAllow(connection, next.reason as DenialReason);
-      return compare(old, isInDoubt ? unpredictable : next, connection) ?? [];
+      const isUncertain = next.verdict === "denied" && change.mayAllow(connection, next.reason as DenialReason);
+      return compare(old, isUncertain ? unpredictable : next, connection) ?? [];
     });
     const byKind = Map.groupBy(results, ({ kind }) => kind);
     const closed = results.filter(({ kind }) => kind === "denied" || kind === "stillDenied").length;
@@ -82,7 +82,7 @@ export function effectsOf(
     return Array.from(byKind, ([kind, same]) => {
       const { reason, sentence } = (same[0] as (typeof same)[number]).why;
       const policies = [...new Set(same.flatMap(({ why }) => why.policies))];
-      const partly = (kind === "denied" ? closed : same.length) < questions.length;
+      const partly = (kind === "denied" ? closed : same.length) < queries.length;
       const ends = { from: viewOf(from), to: viewOf(to) };
       return { kind, view: { ...ends, protocol, port, lastMs, partly, reason, sentence, policies } };
     });
@@ -128,8 +128,8 @@ function hasWorked({ protocol, outcome }: ObservedConnection): boolean {
   return outcome === "answered" || (outcome === "unanswered" && protocol !== "tcp");
 }
 
-function verdictOn(snapshot: Snapshot, question: DialledConnection, { to, port }: ObservedConnection): Verdict {
-  const decision = decide(snapshot, question);
+function verdictOn(snapshot: Snapshot, query: DialledConnection, { to, port }: ObservedConnection): Verdict {
+  const decision = decide(snapshot, query);
   if (decision.verdict !== "allowed") {
     const { verdict, reason, sentence } = decision;
     const denying = reason.startsWith("policy_") ? decision.policies.find(({ allowed }) => !allowed) : undefined;
@@ -140,9 +140,9 @@ function verdictOn(snapshot: Snapshot, question: DialledConnection, { to, port }
   }
   // A visitor's packet to a port that is no longer published stays on the host, or goes to another port.
   const isLost =
-    question.to !== to.address && !(decision.translatedBy.includes("publish") && decision.packet.port === port);
+    query.to !== to.address && !(decision.translatedBy.includes("publish") && decision.packet.port === port);
   if (!isLost) return decision;
-  const sentence = `${decision.hops[0]?.host.name} does not forward port ${question.port} to port ${port} of ${to.name}`;
+  const sentence = `${decision.hops[0]?.host.name} does not forward port ${query.port} to port ${port} of ${to.name}`;
   return { verdict: "denied", reason: "no_receiver", sentence, policies: [] };
 }
 

@@ -23,7 +23,7 @@ type Operation = RequestOf<"POST /v1/plan">["operations"][number];
 type Preview = (state: State) => Prediction;
 
 /** The number of connections that a plan checks before it yields to the router's other work. */
-const judgedAtOnce = 100;
+const evaluatedAtOnce = 100;
 
 export function planFeature(deps: Deps): Feature {
   const previews = {
@@ -84,7 +84,7 @@ async function plan(deps: Deps, previews: readonly Preview[]): Promise<PlanView>
   const list = () => new Map<string, PlannedConnectionView>();
   const lists = { denied: list(), allowed: list(), unknown: list(), stillDenied: list() };
   for (const [at, connection] of connections.entries()) {
-    if (at % judgedAtOnce === 0) await deps.clock.sleep(0);
+    if (at % evaluatedAtOnce === 0) await deps.clock.sleep(0);
     for (const { kind, view } of effectsOn(connection)) {
       // A connection that was denied at one time and passed at another is in the records twice.
       const key = JSON.stringify([view.from, view.to, view.protocol, view.port]);

@@ -27,7 +27,7 @@ import { PodLabels } from "./pod-labels.ts";
 import { type PolicyDomain, policyDomainOf } from "./policy-domain.ts";
 
 /** How long a pod's CNI ADD waits for the pod's labels. After that the ADD fails, and kubelet tries again. */
-const podPatienceMs: Millis = 10_000;
+const podTimeoutMs: Millis = 10_000;
 
 const objectsUnknown =
   "the cluster's policies are unknown, so pods keep the rules of the router's last run, and other policy domains take the pods for unknown addresses. Check that the router reaches the API server: kubectl -n weave logs ds/weave";
@@ -213,7 +213,7 @@ export class ClusterDomain implements PolicyDomain {
     const check = () => {
       if (this.objects.has(pod) || signal?.aborted) resolve();
     };
-    const cancel = this.#deps.clock.after(podPatienceMs, resolve);
+    const cancel = this.#deps.clock.after(podTimeoutMs, resolve);
     this.#waiting.add(check);
     signal?.addEventListener("abort", check);
     check();
@@ -224,7 +224,7 @@ export class ClusterDomain implements PolicyDomain {
     if (this.objects.has(pod)) return;
     throw apiError(
       "POLICY_POD_UNKNOWN",
-      `the labels of this pod did not arrive within ${podPatienceMs / 1_000} s, so its policies are unknown. Check that the router reaches the API server: kubectl -n weave logs ds/weave`,
+      `the labels of this pod did not arrive within ${podTimeoutMs / 1_000} s, so its policies are unknown. Check that the router reaches the API server: kubectl -n weave logs ds/weave`,
       { pod },
     );
   }

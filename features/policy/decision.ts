@@ -25,8 +25,8 @@ import { HostFacts, SharedState, type Snapshot } from "../decision/snapshot.ts";
 import { resolverPort } from "./compiler/frame.ts";
 import { policiesOn } from "./compiler/subjects.ts";
 import { byDefault } from "./compiler/tiers.ts";
+import { snapshotOf } from "./evaluator.ts";
 import { findingText, selectorHint } from "./finding-text.ts";
-import { snapshotOf } from "./judge.ts";
 import { buildPodObject, isContainer } from "./mesh-objects.ts";
 import type { Cluster, NamedAddress } from "./objects/cluster.ts";
 import { type NumberedIp, readIp } from "./objects/ip.ts";
@@ -179,7 +179,7 @@ function domainBetween(snapshot: Snapshot, ends: PolicyEnds, direction: Directio
       : [[namespace, namespaces.get(namespace) ?? buildNamespaceObject(namespace).labels] as const],
   );
   return {
-    judgesHost: true,
+    appliesToHost: true,
     podRanges: mesh.ranges,
     egressAddresses: [],
     policies,

@@ -12,8 +12,8 @@ import type { KernelChanges } from "../../host/kernel/watch.ts";
 import { rangesOf } from "../../ipam-crdt/range.ts";
 import { type Compiled, Compiler } from "./compiler/compile.ts";
 import type { PolicyDeps } from "./deps.ts";
+import { type DomainSnapshot, snapshotOf } from "./evaluator.ts";
 import { guardedFactsOf } from "./group-guard.ts";
-import { type DomainSnapshot, snapshotOf } from "./judge.ts";
 import { policyTables } from "./listing.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import type { PolicyDomain } from "./policy-domain.ts";
@@ -115,7 +115,7 @@ export class DomainRules {
    * @throws HOST_NFTABLES_REFUSED, HOST_REQUIREMENT_MISSING
    */
   async rewrite(): Promise<void> {
-    await this.#enforcement.doubt();
+    await this.#enforcement.invalidate();
     this.#domain.staleSubjects?.invalidate();
     this.#repairs.advance();
     await this.controller.applied();

@@ -112,7 +112,7 @@ export class PolicyEnforcement {
   }
 
   /** Makes the next `enforce` write all rules again. Call this method when another program has changed the table. */
-  doubt(): Promise<void> {
+  invalidate(): Promise<void> {
     return this.#serialize(async () => {
       this.#inForce = undefined;
     });

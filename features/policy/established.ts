@@ -26,7 +26,7 @@ import { packetsGone } from "../../host/nftables/kernel.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { FeatureContext } from "../feature.ts";
 import { connectionLabels, firstClientPort } from "./compiler/frame.ts";
-import type { Judge } from "./judge.ts";
+import type { Evaluator } from "./evaluator.ts";
 import { egressAddressesOf, isAmong, withFloating } from "./pod-interface.ts";
 
 /**
@@ -64,7 +64,7 @@ export class EstablishedConnections {
    * @param subjects all addresses on this host for which policies refuse some connections
    * @throws HOST_NETLINK_REFUSED
    */
-  async endForbidden(stale: ReadonlySet<string>, subjects: ReadonlySet<string>, judge: Judge): Promise<void> {
+  async endForbidden(stale: ReadonlySet<string>, subjects: ReadonlySet<string>, evaluate: Evaluator): Promise<void> {
     // Wait until no packet is traversing the previous rules, because it could still label its connection as allowed.
     await packetsGone();
     const resets = new Resets(
@@ -73,7 +73,7 @@ export class EstablishedConnections {
     );
     let hasForbidden = false;
     await scanConnections(stale, async (connections) => {
-      const isForbidden = forbiddenBy(judge);
+      const isForbidden = forbiddenBy(evaluate);
       const { forbidden = [], others = [] } = Object.groupBy(connections, (connection) =>
         isForbidden(connection) ? "forbidden" : "others",
       );
@@ -146,20 +146,20 @@ export class EstablishedConnections {
 
 /** Makes the rules check the next packet of each connection. No policy applies to weave's DNS server. */
 function relabel(connections: readonly TrackedConnection[]): Promise<void> {
-  const judged = connections.filter(({ server }) => server.address !== linkLocalAddress);
-  return relabelConnections(judged, { set: connectionLabels.older, clear: connectionLabels.allowed });
+  const evaluated = connections.filter(({ server }) => server.address !== linkLocalAddress);
+  return relabelConnections(evaluated, { set: connectionLabels.older, clear: connectionLabels.allowed });
 }
 
 /** Returns a test for whether a connection is a TCP connection that policies forbid. It caches the verdicts. */
-function forbiddenBy(judge: Judge): (connection: TrackedConnection) => boolean {
+function forbiddenBy(evaluate: Evaluator): (connection: TrackedConnection) => boolean {
   const verdicts = new Map<string, boolean>();
   return ({ protocol, client, server, dialled }) => {
     if (protocol !== ipProtocols.TCP || server.address === linkLocalAddress) return false;
     // Skip DNS connections with destination NAT. Whether they are exempt depends on the address before NAT, which
-    // `judge` does not get.
+    // `evaluate` does not get.
     if (dialled.port === 53 && dialled.address !== server.address) return false;
     const isDenied = () =>
-      judge(client.address, server.address, { protocol: "TCP", port: server.port }).verdict === "denied";
+      evaluate(client.address, server.address, { protocol: "TCP", port: server.port }).verdict === "denied";
     return getOrCreate(verdicts, `${client.address} ${textOf(server)}`, isDenied);
   };
 }

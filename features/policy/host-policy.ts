@@ -34,8 +34,8 @@ import { ConnectionCheck } from "./connection-check.ts";
 import type { DecisionPolicySource } from "./decision.ts";
 import type { PolicyDeps } from "./deps.ts";
 import { DomainRules } from "./domain-rules.ts";
+import { createEvaluator, type Evaluator, snapshotOf } from "./evaluator.ts";
 import { HostApprovals } from "./host-approvals.ts";
-import { type Judge, judgeOf, snapshotOf } from "./judge.ts";
 import { PolicyMemberAddresses } from "./member-addresses.ts";
 import { MeshDomain } from "./mesh-domain.ts";
 import { sharedValuesOf } from "./mesh-objects.ts";
@@ -508,7 +508,7 @@ export class HostPolicy {
       () => this.#meshRules.controller.applied(),
       (stale) => {
         const { closed = [], restricted = [] } = this.#meshRules.compiled ?? {};
-        return this.#established.endForbidden(stale, new Set([...closed, ...restricted]), this.#judgeForCheck());
+        return this.#established.endForbidden(stale, new Set([...closed, ...restricted]), this.#evaluatorForCheck());
       },
     );
   }
@@ -517,19 +517,19 @@ export class HostPolicy {
    * Returns a judge that denies only what both the present rules and the latest rules deny. A check takes a while, and
    * must not reset the connection of a client that has started meanwhile. Stricter rules get a check of their own.
    */
-  #judgeForCheck(): Judge {
-    const first = this.#judge();
+  #evaluatorForCheck(): Evaluator {
+    const first = this.#evaluate();
     const latest = new WeakMap([[this.#meshRules.snapshot, first]]);
     return (from, to, service) => {
       const decision = first(from, to, service);
       if (decision.verdict !== "denied") return decision;
-      return getOrCreate(latest, this.#meshRules.snapshot, () => this.#judge())(from, to, service);
+      return getOrCreate(latest, this.#meshRules.snapshot, () => this.#evaluate())(from, to, service);
     };
   }
 
-  #judge(): Judge {
+  #evaluate(): Evaluator {
     const rows = this.#deps.endpoints.all();
-    return judgeOf({ kubernetes: this.#clusterRules.snapshot, mesh: this.#meshRules.snapshot }, () =>
+    return createEvaluator({ kubernetes: this.#clusterRules.snapshot, mesh: this.#meshRules.snapshot }, () =>
       this.#viewpoints(rows),
     );
   }

@@ -18,10 +18,10 @@ const isEndpoint = (entry: DirectoryEntry) =>
  * with a password, has no name. Only `isPod` then distinguishes its entries from those of the mesh's domain.
  */
 export function belongsTo(
-  { cluster, judgesHost }: Pick<Objects, "cluster" | "judgesHost">,
+  { cluster, appliesToHost }: Pick<Objects, "cluster" | "appliesToHost">,
   entry: DirectoryEntry,
 ): boolean {
-  const isUnnamedCluster = !judgesHost && cluster === undefined;
+  const isUnnamedCluster = !appliesToHost && cluster === undefined;
   return entry.cluster === cluster && (!isUnnamedCluster || entry.isPod === true);
 }
 

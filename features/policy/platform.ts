@@ -12,7 +12,7 @@ import type { HostNetworkConfig } from "./viewpoint.ts";
 
 export interface PolicyPlatform {
   /** Creates the writer of one nftables table. */
-  createEnforcement(table: PolicyTable): Pick<PolicyEnforcement, "enforce" | "align" | "doubt" | "counts">;
+  createEnforcement(table: PolicyTable): Pick<PolicyEnforcement, "enforce" | "align" | "invalidate" | "counts">;
   trackEstablished(deps: EstablishedDeps): Pick<EstablishedConnections, keyof EstablishedConnections>;
   /** Enables br_netfilter on the mesh's bridges. A repeated call is cheap. @throws HOST_REQUIREMENT_MISSING */
   filterBridgedFrames(): Promise<void>;

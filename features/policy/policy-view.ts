@@ -162,7 +162,7 @@ export function namedEndView(cluster: Cluster, ip: NumberedIp, own: readonly str
     address: ip.text,
     name: pod.id,
     ...(isSelected && pod.ownNetworks?.length ? { ownNetworks: pod.ownNetworks.map(({ name }) => name) } : {}),
-    ...(cluster.judgesHost && !identifies(ip, pod) && !own.includes(ip.text) && { floating: true }),
+    ...(cluster.appliesToHost && !identifies(ip, pod) && !own.includes(ip.text) && { floating: true }),
   };
 }
 

@@ -1,6 +1,6 @@
 /** Whether policies protect a container. Each case is also checked against the verdicts for a real unrelated client. */
 import { expect, test } from "vitest";
-import { snapshotOf } from "./judge.ts";
+import { snapshotOf } from "./evaluator.ts";
 import { Objects } from "./objects/objects.ts";
 import type { Pod } from "./objects/pod.ts";
 import { buildNamespaceObject } from "./objects/read-objects.ts";

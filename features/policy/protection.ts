@@ -7,7 +7,7 @@ import type { ProtectionView } from "../../api/mesh-map.ts";
 import { IpSet } from "../../base/ip-set.ts";
 import { decidedPorts } from "./compiler/ports.ts";
 import { policiesOn, rulesOf } from "./compiler/subjects.ts";
-import type { DomainSnapshot } from "./judge.ts";
+import type { DomainSnapshot } from "./evaluator.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import { parseBlock, readIp } from "./objects/ip.ts";
 import type { PodSource } from "./objects/objects.ts";

@@ -411,13 +411,13 @@ testVariants(
 
 testVariants(
   "a container does not belong to a cluster that has no signed name",
-  (facts: { cluster: string | undefined; judgesHost: boolean; isPod: boolean }) =>
+  (facts: { cluster: string | undefined; appliesToHost: boolean; isPod: boolean }) =>
     belongsTo(facts, { ...entryOf(entry), ...facts }),
-  { cluster: undefined, judgesHost: false, isPod: false },
+  { cluster: undefined, appliesToHost: false, isPod: false },
   false,
   [
     ["isPod", true, true],
-    ["judgesHost", true, true],
+    ["appliesToHost", true, true],
     ["cluster", "red", true],
   ],
 );

@@ -117,7 +117,7 @@ export function relationOf(cluster: Cluster, ends: PolicyEnds, own: readonly str
   const relation = { exempt: undefined, from, to, egress: on("egress"), ingress: on("ingress") };
   const isOwn = ({ text }: NumberedIp) => own.some((address) => readIp(address)?.text === text);
   if (from === to && identifies(ends.from, from)) return { ...relation, exempt: "itself" };
-  if (cluster.judgesHost) return { ...relation, exempt: meshExemption(cluster, ends, relation) };
+  if (cluster.appliesToHost) return { ...relation, exempt: meshExemption(cluster, ends, relation) };
   if (isOwn(ends.from) && to?.isHere) return { ...relation, exempt: "own-host" };
   if (!(isOwn(ends.to) && from?.isHere)) return relation;
   // NetworkPolicy does not isolate a pod from its own host.
@@ -152,7 +152,7 @@ export function relationAcross(
   };
   const egress = on("egress", ends.from);
   // Only clients in the mesh's domain use the Services that clusters offer to the mesh. Nodes and their pods do not.
-  const usesOffers = egress.otherDomain === undefined ? cluster.judgesHost : egress.otherDomain.cluster === null;
+  const usesOffers = egress.otherDomain === undefined ? cluster.appliesToHost : egress.otherDomain.cluster === null;
   const serving = usesOffers ? domains?.serving(ends.to.text) : undefined;
   if (serving === undefined) return { ...relation, egress, ingress: on("ingress", ends.to) };
   const ingress = { isolatedBy: [], rules: [byDefault], otherDomain: { cluster: serving, isService: true } };
@@ -172,7 +172,7 @@ function rulesAt(cluster: Cluster, direction: Direction, { text }: NumberedIp) {
   return {
     selecting: subjects.flatMap(({ selecting }) => selecting),
     all: isContested ? [] : (subjects[0]?.rules ?? [byDefault]),
-    resolvers: cluster.judgesHost ? resolvers : [],
+    resolvers: cluster.appliesToHost ? resolvers : [],
   };
 }
 
@@ -214,24 +214,24 @@ export function verdictOn(relation: Relation, { protocol, port }: ProtocolPort):
 
 /** The verdict on traffic between two ends, and the ids of the policies that decided it. */
 export interface PolicyDecision {
-  readonly verdict: "allowed" | "denied" | "unjudged";
+  readonly verdict: "allowed" | "denied" | "undecided";
   readonly policies: readonly string[];
 }
 
-const unjudged: PolicyDecision = { verdict: "unjudged", policies: [] };
+const undecided: PolicyDecision = { verdict: "undecided", policies: [] };
 
 /**
- * Returns the verdict on a connection. It is "unjudged" if no policy applies at either end, or if another cluster might
+ * Returns the verdict on a connection. It is "undecided" if no policy applies at either end, or if another cluster might
  * still deny the connection. `service` is undefined for a protocol without ports.
  */
 export function decisionOn(relation: Relation, service: ProtocolPort | undefined): PolicyDecision {
   const { exempt, egress, ingress } = relation;
-  if (exempt !== undefined || [egress, ingress].every(({ rules }) => rules[0] === byDefault)) return unjudged;
+  if (exempt !== undefined || [egress, ingress].every(({ rules }) => rules[0] === byDefault)) return undecided;
   const ends = directions.map((direction) => verdictAt(relation, direction, service));
   // Report only the first end that denies, because a packet that the egress rules deny never reaches the ingress rules.
   const denying = ends.find(({ isAllowed }) => !isAllowed);
   if (denying !== undefined) return { verdict: "denied", policies: denying.policies };
-  if ([egress, ingress].some(({ otherDomain }) => otherDomain?.cluster)) return unjudged;
+  if ([egress, ingress].some(({ otherDomain }) => otherDomain?.cluster)) return undecided;
   return { verdict: "allowed", policies: [...new Set(ends.flatMap(({ policies }) => policies))] };
 }
 
@@ -277,11 +277,11 @@ export function podAt(cluster: Cluster, address: string): Pod | undefined {
  * Returns the pods whose policies apply at an address. Several containers may share a floating address. The result is
  * then those on this host, or the first container if none is on this host.
  */
-function holdersOf({ pods, judgesHost }: Cluster, address: string): readonly Pod[] {
+function holdersOf({ pods, appliesToHost }: Cluster, address: string): readonly Pod[] {
   const ip = readIp(address);
   const all = [...pods.values()].filter(({ addresses }) => addresses.some(({ text }) => text === ip?.text));
   const isLabelled = ({ namespace }: Pod) => namespace !== noNamespace;
-  if (!judgesHost || ip === undefined)
+  if (!appliesToHost || ip === undefined)
     return [...all.filter(({ otherDomain }) => otherDomain), ...all.filter(isLabelled)].slice(0, 1);
   const here = all.filter(({ isHere }) => isHere);
   if (here.length > 0) return here;

@@ -24,13 +24,18 @@ const waitMsMax = 7_000;
 /** The conversations with the home router, and the way to it. */
 export interface PortMappingPlatform {
   /** Finds the IPv4 default gateway. @throws an error whose message tells the user the cause */
-  defaultWay(port: number): Promise<GatewayPath>;
+  defaultGatewayPath(port: number): Promise<GatewayPath>;
   readonly createMapping: typeof createMapping;
   readonly mapBoth: typeof mapBoth;
   readonly removeMapping: typeof removeMapping;
 }
 
-export const realPortMappingPlatform: PortMappingPlatform = { defaultWay, createMapping, mapBoth, removeMapping };
+export const realPortMappingPlatform: PortMappingPlatform = {
+  defaultGatewayPath,
+  createMapping,
+  mapBoth,
+  removeMapping,
+};
 
 /**
  * This is a periodic task and not a controller, because the barrier must not wait for the gateway, which may take many
@@ -71,8 +76,8 @@ export class PortMapping implements Feature {
 
   statusLine(): string {
     if (!this.#mapping) return this.#failure === undefined ? portMappingTexts.pending : "none";
-    const { external, gateway, way } = this.#mapping;
-    return `${formatEndpoint(external)}, by ${gateway.protocol} from ${way.gateway}`;
+    const { external, gateway, path } = this.#mapping;
+    return `${formatEndpoint(external)}, by ${gateway.protocol} from ${path.gateway}`;
   }
 
   warnings(): readonly string[] {
@@ -87,7 +92,7 @@ export class PortMapping implements Feature {
    * Returns why the mapping seems not to work, judging by the connections with hosts on the internet. A host cannot
    * test its own mapping, because many gateways do not forward connections from the LAN to their external address.
    */
-  #contradiction({ way, external }: Mapping): string | undefined {
+  #contradiction({ path, external }: Mapping): string | undefined {
     const { self, peers, port } = this.#context;
     const hostOf = (address: string) => parseHostPort(address, port)?.host ?? "";
     const outside = this.#connections().filter(
@@ -98,7 +103,7 @@ export class PortMapping implements Feature {
       .filter(({ peer }) => peer === self)
       .map(({ remote }) => hostOf(remote))
       .filter(isPublicIpv4);
-    const claim = `the gateway ${way.gateway} reports ${formatEndpoint(external)}`;
+    const claim = `the gateway ${path.gateway} reports ${formatEndpoint(external)}`;
     if (seen.length > 0 && !seen.includes(external.host))
       return `${claim}, but other hosts see this host at ${seen[0]}`;
     if (outside.length > 0 && outside.every(({ outbound, oneWay }) => outbound && oneWay))
@@ -133,23 +138,23 @@ export class PortMapping implements Feature {
 
   async #map(): Promise<Mapping> {
     const { store, random, port } = this.#context;
-    const way = await this.#platform.defaultWay(port);
+    const path = await this.#platform.defaultGatewayPath(port);
     const last = this.#mapping;
-    if (last?.way.gateway === way.gateway && last.way.local === way.local) {
+    if (last?.path.gateway === path.gateway && last.path.local === path.local) {
       // If the renewal fails, discovery starts again below: after a reboot the gateway may have another URL or
       // protocol.
       const renewed = await this.#platform
-        .mapBoth(way, last.gateway, last.external.port)
+        .mapBoth(path, last.gateway, last.external.port)
         .catch(fallBackTo(undefined, "port-mapping-is-requested-anew"));
       if (renewed) return renewed;
     }
     const nonce = store.get(nonceKey) ?? random.bytes(12);
     if (!store.get(nonceKey)) store.write([{ key: nonceKey, value: nonce, mayWait: true }]);
-    return this.#platform.createMapping(way, nonce, Number(Buffer.from(store.get(portKey) ?? []).toString()) || port);
+    return this.#platform.createMapping(path, nonce, Number(Buffer.from(store.get(portKey) ?? []).toString()) || port);
   }
 }
 
-async function defaultWay(port: number): Promise<GatewayPath> {
+async function defaultGatewayPath(port: number): Promise<GatewayPath> {
   const routes = await listRoutes({ family: "IPv4", table: mainTable, prefixLength: 0 });
   const gateway = routes.toSorted((a, b) => (a.metric ?? 0) - (b.metric ?? 0)).find((route) => route.gateway)?.gateway;
   const local = gateway && (await routeTo(gateway))?.source;

@@ -35,14 +35,14 @@ const timeoutMs = 2_000;
  */
 export function ask(
   { gateway, local }: GatewayPath,
-  questions: readonly { readonly bytes: Buffer | string; readonly host: string; readonly port: number }[],
+  queries: readonly { readonly bytes: Buffer | string; readonly host: string; readonly port: number }[],
   isAnswer: (bytes: Buffer) => boolean,
 ): Promise<Buffer | undefined> {
   const socket = createSocket("udp4");
   const { promise, resolve } = Promise.withResolvers<Buffer | undefined>();
   const send = () => {
     // Errors of a send are ignored, because a firewall may refuse one destination and allow another.
-    for (const { bytes, port, host } of questions) socket.send(bytes, port, host, () => {});
+    for (const { bytes, port, host } of queries) socket.send(bytes, port, host, () => {});
   };
   const timers = [setInterval(send, repeatMs), setTimeout(() => resolve(undefined), timeoutMs)];
   socket.on("error", () => resolve(undefined));

@@ -10,7 +10,7 @@ import { findNatPmp, findPcp } from "./pcp.ts";
 import { findUpnp } from "./upnp.ts";
 
 export interface Mapping {
-  readonly way: GatewayPath;
+  readonly path: GatewayPath;
   readonly gateway: Gateway;
   readonly external: Endpoint;
 }
@@ -26,30 +26,30 @@ export function isPublicIpv4(host: string): boolean {
  * Tries PCP, NAT-PMP and UPnP in this order. `nonce` identifies a PCP mapping.
  * @throws an error whose message tells the user the cause
  */
-export async function createMapping(way: GatewayPath, nonce: Uint8Array, wantedPort: number): Promise<Mapping> {
+export async function createMapping(path: GatewayPath, nonce: Uint8Array, wantedPort: number): Promise<Mapping> {
   let cause = "does not answer PCP, NAT-PMP or UPnP";
   for (const find of [findPcp, findNatPmp, findUpnp])
     try {
-      const gateway = await find(way, nonce);
-      if (gateway) return await mapBoth(way, gateway, wantedPort);
+      const gateway = await find(path, nonce);
+      if (gateway) return await mapBoth(path, gateway, wantedPort);
     } catch (error) {
       cause = printable((error as Error).message, 200);
     }
-  throw new Error(`the gateway ${way.gateway} ${cause}`);
+  throw new Error(`the gateway ${path.gateway} ${cause}`);
 }
 
 /**
  * Creates or renews the TCP and UDP mappings of one external port. Tries random ports if `wantedPort` is refused.
  * @throws an error whose message completes the sentence "the gateway ..."
  */
-export async function mapBoth(way: GatewayPath, gateway: Gateway, wantedPort: number): Promise<Mapping> {
+export async function mapBoth(path: GatewayPath, gateway: Gateway, wantedPort: number): Promise<Mapping> {
   for (let tried = 0; tried < portsTriedMax; tried++) {
     const external = await gateway.map("TCP", tried === 0 ? wantedPort : randomInt(20_000, 30_000));
     if (!external) continue;
     let isComplete = false;
     try {
-      isComplete = await mapUdpBeside(external, way, gateway);
-      if (isComplete) return { way, gateway, external };
+      isComplete = await mapUdpBeside(external, path, gateway);
+      if (isComplete) return { path, gateway, external };
     } finally {
       // Remove an unused TCP mapping, because some gateways never let a mapping expire.
       if (!isComplete)
@@ -63,14 +63,14 @@ export async function mapBoth(way: GatewayPath, gateway: Gateway, wantedPort: nu
  * Maps UDP at the external port that TCP got. Returns false if that port is unavailable or unsuitable.
  * @throws an error whose message completes the sentence "the gateway ..."
  */
-async function mapUdpBeside({ host, port }: Endpoint, way: GatewayPath, gateway: Gateway): Promise<boolean> {
+async function mapUdpBeside({ host, port }: Endpoint, path: GatewayPath, gateway: Gateway): Promise<boolean> {
   if (!isPublicIpv4(host) || port === 0)
     throw new Error(
       `reports ${host.slice(0, 40)}:${port}, which is not a public address: it may be behind another NAT`,
     );
   // Gateways often offer the next higher port. The two ports after weave's own are unsuitable: other hosts let only
   // VXLAN packets out to these port numbers, so their other packets would never reach the mapping.
-  if ([1, 2].includes(port - way.port)) return false;
+  if ([1, 2].includes(port - path.port)) return false;
   const udp = await gateway.map("UDP", port);
   if (udp && udp.port !== port)
     await gateway.unmap("UDP", udp.port).catch(() => ignoreError("unused-port-mapping-remains"));

@@ -11,10 +11,10 @@ const pcpHeaderBytes = 24;
 const pcpMapBytes = 60;
 const notAuthorized = 2;
 
-function exchange(way: GatewayPath, bytes: Buffer, matches = (_answer: Buffer) => true) {
+function exchange(path: GatewayPath, bytes: Buffer, matches = (_answer: Buffer) => true) {
   const opcode = bytes.readUInt8(1) | answerBit;
   const isAnswer = (answer: Buffer) => answer.length >= 4 && answer[1] === opcode && matches(answer);
-  return ask(way, [{ bytes, host: way.gateway, port: serverPort }], isAnswer);
+  return ask(path, [{ bytes, host: path.gateway, port: serverPort }], isAnswer);
 }
 
 function succeeded(answer: Buffer | undefined, length: number): Buffer {
@@ -31,37 +31,37 @@ const ipv4At = (bytes: Buffer, offset: number) => bytes.subarray(offset, offset 
  * Returns a PCP client, or undefined if the gateway does not answer PCP. `nonce` has 12 bytes. The gateway lets only
  * requests with the same nonce change a mapping.
  */
-export async function findPcp(way: GatewayPath, nonce: Uint8Array): Promise<Gateway | undefined> {
+export async function findPcp(path: GatewayPath, nonce: Uint8Array): Promise<Gateway | undefined> {
   const announce = Buffer.alloc(pcpHeaderBytes);
   announce[0] = pcpVersion;
-  announce.set([0xff, 0xff, ...way.local.split(".").map(Number)], 18);
-  if ((await exchange(way, announce))?.[0] !== pcpVersion) return undefined;
+  announce.set([0xff, 0xff, ...path.local.split(".").map(Number)], 18);
+  if ((await exchange(path, announce))?.[0] !== pcpVersion) return undefined;
   const map = async (transport: Transport, externalPort: number, seconds = leaseSeconds) => {
     const request = Buffer.concat([announce, nonce], pcpMapBytes);
     request[1] = 1; // The opcode MAP.
     request.writeUInt32BE(seconds, 4);
     request[36] = transport === "TCP" ? 6 : 17;
-    request.writeUInt16BE(way.port, 40);
+    request.writeUInt16BE(path.port, 40);
     request.writeUInt16BE(externalPort, 42);
     request.writeUInt16BE(0xffff, 54); // The suggested external address ::ffff:0.0.0.0 means any IPv4 address.
     const hasNonce = (bytes: Buffer) => bytes.subarray(pcpHeaderBytes, 36).equals(nonce);
-    const answer = succeeded(await exchange(way, request, hasNonce), pcpMapBytes);
+    const answer = succeeded(await exchange(path, request, hasNonce), pcpMapBytes);
     return { host: ipv4At(answer, 56), port: answer.readUInt16BE(42) };
   };
   return { protocol: "PCP", map, unmap: (transport) => map(transport, 0, 0) };
 }
 
 /** Returns a NAT-PMP client, or undefined if the gateway does not answer NAT-PMP. */
-export async function findNatPmp(way: GatewayPath): Promise<Gateway | undefined> {
-  const askAddress = () => exchange(way, Buffer.alloc(2));
+export async function findNatPmp(path: GatewayPath): Promise<Gateway | undefined> {
+  const askAddress = () => exchange(path, Buffer.alloc(2));
   if ((await askAddress())?.[0] !== 0) return undefined;
   const mapPort = async (transport: Transport, externalPort: number, seconds: number) => {
     const request = Buffer.alloc(12);
     request[1] = transport === "TCP" ? 2 : 1;
-    request.writeUInt16BE(way.port, 4);
+    request.writeUInt16BE(path.port, 4);
     request.writeUInt16BE(externalPort, 6);
     request.writeUInt32BE(seconds, 8);
-    return succeeded(await exchange(way, request), 16).readUInt16BE(10);
+    return succeeded(await exchange(path, request), 16).readUInt16BE(10);
   };
   return {
     protocol: "NAT-PMP",

@@ -16,21 +16,21 @@ const faults = { notAuthorized: 606, portTaken: 718, onlyPermanent: 725 };
  * Discovers the gateway by SSDP and returns a UPnP client, or undefined if the gateway does not answer.
  * @throws an error whose message completes the sentence "the gateway ..."
  */
-export async function findUpnp(way: GatewayPath): Promise<Gateway | undefined> {
+export async function findUpnp(path: GatewayPath): Promise<Gateway | undefined> {
   const device = "urn:schemas-upnp-org:device:InternetGatewayDevice:1";
   const bytes = `M-SEARCH * HTTP/1.1\r\nHOST: ${ssdp.host}:${ssdp.port}\r\nMAN: "ssdp:discover"\r\nMX: 1\r\nST: ${device}\r\n\r\n`;
   // The unicast search also opens this host's stateful firewall for the response to the multicast search.
-  const questions = [way.gateway, ssdp.host].map((host) => ({ bytes, host, port: ssdp.port }));
-  const found = await ask(way, questions, (answer) => answer.includes("InternetGatewayDevice"));
+  const queries = [path.gateway, ssdp.host].map((host) => ({ bytes, host, port: ssdp.port }));
+  const found = await ask(path, queries, (answer) => answer.includes("InternetGatewayDevice"));
   if (!found) return undefined;
-  const location = urlOn(way, /^location: *(\S+)/im.exec(found.toString())?.[1]);
+  const location = urlOn(path, /^location: *(\S+)/im.exec(found.toString())?.[1]);
   const { text } = await fetchText(location);
   const services = text.split("<service>").filter((service) => serviceTypes.test(field(service, "serviceType") ?? ""));
   // A DSL router lists both an IP and a PPP connection. Take the service that has an external address.
   for (const service of services.slice(0, 3)) {
-    const url = urlOn(way, field(service, "controlURL"), field(text, "URLBase") || location.href);
+    const url = urlOn(path, field(service, "controlURL"), field(text, "URLBase") || location.href);
     const call = callerOf(url, field(service, "serviceType") ?? "");
-    if (!["", "0.0.0.0"].includes(await externalAddress(call))) return gatewayOf(way, call);
+    if (!["", "0.0.0.0"].includes(await externalAddress(call))) return gatewayOf(path, call);
   }
   throw new Error(services.length > 0 ? "has no public address" : "sent a description without port mapping");
 }
@@ -47,12 +47,12 @@ async function externalAddress(call: Call): Promise<string> {
   return field((await call("GetExternalIPAddress", {})).text, "NewExternalIPAddress") ?? "";
 }
 
-function gatewayOf(way: GatewayPath, call: Call): Gateway {
+function gatewayOf(path: GatewayPath, call: Call): Gateway {
   const keyOf = (transport: Transport, port: number) => ({ remoteHost: "", externalPort: port, protocol: transport });
-  const inside = { internalPort: way.port, internalClient: way.local, enabled: 1, portMappingDescription: "weave" };
+  const inside = { internalPort: path.port, internalClient: path.local, enabled: 1, portMappingDescription: "weave" };
   const isOurs = async (transport: Transport, port: number) => {
     const { text } = await call("GetSpecificPortMappingEntry", keyOf(transport, port));
-    return field(text, "NewInternalClient") === way.local && Number(field(text, "NewInternalPort")) === way.port;
+    return field(text, "NewInternalClient") === path.local && Number(field(text, "NewInternalPort")) === path.port;
   };
   return {
     protocol: "UPnP",

@@ -19,13 +19,13 @@ import { approvalsIn, type RouteApproval, routeApprovals, useApprovals } from ".
 import { destinationsOverlap, destinationText, isDefaultRoute } from "./destinations.ts";
 import type { Candidate } from "./election.ts";
 import {
+  type EvaluatedOffer,
+  evaluateOffers,
   type Grant,
   grants,
   hasRange,
   isAccepted,
   isUsual,
-  type JudgedOffer,
-  judgeOffers,
   lacksGrant,
   partsInUse,
 } from "./offers.ts";
@@ -37,7 +37,7 @@ export interface HostRoute extends AnnouncedRoute {
   readonly address: Ipv4 | undefined;
   /** Whether an admin has approved the route. For an offered Service range, whether hosts accept the offer. */
   readonly isApproved: boolean;
-  readonly offer?: JudgedOffer;
+  readonly offer?: EvaluatedOffer;
 }
 
 export class Announcements {
@@ -88,7 +88,9 @@ export class Announcements {
     return this.#outside(range).flatMap((route): readonly HostRoute[] => {
       const { host, network, services } = route;
       if (services === undefined) return [{ ...route, isApproved: this.#isApproved(host, network) }];
-      const offer = offers.find((judged) => judged.cluster === this.#deps.clusterOf(host) && isTo(network)(judged));
+      const offer = offers.find(
+        (evaluated) => evaluated.cluster === this.#deps.clusterOf(host) && isTo(network)(evaluated),
+      );
       return offer === undefined ? [] : [{ ...route, twoWay: false, isApproved: isAccepted(offer), offer }];
     });
   }
@@ -97,7 +99,7 @@ export class Announcements {
    * Returns the Service ranges that clusters offer, including refused ones. Offers of hosts that are not Kubernetes
    * nodes are ignored.
    */
-  offers(range: Cidr | undefined): readonly JudgedOffer[] {
+  offers(range: Cidr | undefined): readonly EvaluatedOffer[] {
     const all = range === undefined ? [] : this.#outside(range).filter(({ network }) => !isDefaultRoute(network));
     const offered = all
       .toSorted((a, b) => compare(a.host, b.host))
@@ -107,7 +109,7 @@ export class Announcements {
       });
     const routes = all.filter(({ host, network, services }) => !services && this.#isApproved(host, network));
     const granted = new Map(this.#grants.all().map(([{ id }, grant]) => [id, grant]));
-    return judgeOffers(
+    return evaluateOffers(
       offered,
       granted,
       routes.map(({ network }) => network),
@@ -141,7 +143,7 @@ export class Announcements {
    * over an overlapping range of another cluster.
    * @throws NOT_AN_ADMIN, ROUTE_REFUSED
    */
-  async approveOffer(offer: JudgedOffer, range: Cidr | undefined, isApproved: boolean): Promise<boolean> {
+  async approveOffer(offer: EvaluatedOffer, range: Cidr | undefined, isApproved: boolean): Promise<boolean> {
     const { cluster, network } = offer;
     const facts = { network: formatCidr(network) };
     if (!isApproved && isUsual(network))

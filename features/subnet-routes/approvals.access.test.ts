@@ -5,7 +5,7 @@ import { utf8Encode } from "../../base/bytes.ts";
 import { testVariants } from "../../base/testing/variants.ts";
 import { a, b, MemoryMesh } from "../containers/testing/memory-mesh.ts";
 import { Announcements } from "./announcements.ts";
-import { judgeOffers } from "./offers.ts";
+import { evaluateOffers } from "./offers.ts";
 
 const range = parseCidr("10.32.0.0/13") as Cidr;
 const services = { domain: "cluster.local", resolver: "10.96.0.10" };
@@ -128,8 +128,8 @@ testVariants(
       { cluster: "bank", network: parseCidr(network) as Cidr, domain },
       { cluster: "shop", network: parseCidr(offer.network) as Cidr, domain: "cluster.local" },
     ];
-    const judged = judgeOffers(offers, new Map(), hasRoute ? [parseCidr(route) as Cidr] : []);
-    return judged.find(({ cluster }) => cluster === "shop")?.domainRefusal === undefined ? "shop" : "bank";
+    const evaluated = evaluateOffers(offers, new Map(), hasRoute ? [parseCidr(route) as Cidr] : []);
+    return evaluated.find(({ cluster }) => cluster === "shop")?.domainRefusal === undefined ? "shop" : "bank";
   },
   rivalry,
   "bank",

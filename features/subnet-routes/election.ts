@@ -8,13 +8,13 @@ import { type Cidr, formatCidr, type Ipv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { abridged, maxOf } from "../../base/lists.ts";
 import { type AnnouncedRoute, termMax } from "./announcement.ts";
-import type { JudgedOffer } from "./offers.ts";
+import type { EvaluatedOffer } from "./offers.ts";
 
 /** An announced route that is approved. */
 export interface Candidate extends AnnouncedRoute {
   readonly host: PeerKey;
   readonly address: Ipv4;
-  readonly offer?: JudgedOffer;
+  readonly offer?: EvaluatedOffer;
 }
 
 export interface GatewayElection {

@@ -6,7 +6,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { announcements as kind } from "./announcement.ts";
 import { Announcements } from "./announcements.ts";
 import { destinationsOverlap } from "./destinations.ts";
-import { isAccepted, isUsual, type JudgedOffer, judgeOffers } from "./offers.ts";
+import { type EvaluatedOffer, evaluateOffers, isAccepted, isUsual } from "./offers.ts";
 import { routeAccessOf } from "./route-access.ts";
 
 const cidr = (text: string) => parseCidr(text) as Cidr;
@@ -65,7 +65,7 @@ const anyDomain = fc.constantFrom("cluster.local", "shop.local");
 const anySteps = fc.array(fc.tuple(fc.nat(4), fc.uniqueArray(anyRange, { maxLength: 3 }), anyDomain), {
   maxLength: 12,
 });
-const ownsDomain = ({ domainRefusal }: JudgedOffer) => domainRefusal === undefined;
+const ownsDomain = ({ domainRefusal }: EvaluatedOffer) => domainRefusal === undefined;
 
 test("accepted offers are usual, of nodes, apart from each other, and never displaced by another cluster", async () => {
   const property = fc.asyncProperty(anySteps, async (steps) => {
@@ -96,13 +96,13 @@ test("accepted offers are usual, of nodes, apart from each other, and never disp
 test("without an admin all hosts accept the cluster whose name comes first", () => {
   const offers = ["b", "a"].map((cluster) => ({ cluster, network: cidr("10.96.0.0/12"), domain: "cluster.local" }));
   for (const order of [offers, offers.toReversed()])
-    expect(judgeOffers(order, new Map(), []).filter(isAccepted)).toMatchObject([{ cluster: "a" }]);
+    expect(evaluateOffers(order, new Map(), []).filter(isAccepted)).toMatchObject([{ cluster: "a" }]);
 });
 
 test("an approval holds for all nodes of a cluster, and chooses between two clusters", async () => {
   const { admin, offer, texts } = mesh();
   const approve = (cluster: string, isApproved = true) =>
-    admin.approveOffer(admin.offers(range).find((one) => one.cluster === cluster) as JudgedOffer, range, isApproved);
+    admin.approveOffer(admin.offers(range).find((one) => one.cluster === cluster) as EvaluatedOffer, range, isApproved);
   await offer(3, ["172.20.0.0/16"]);
   await approve("a");
   await offer(4, ["172.20.0.0/16"]);
@@ -150,7 +150,7 @@ test("a range of any size needs an approval, unless it is within a usual one or 
         const network = { address: around - (around % 2 ** (32 - prefixLength)), prefixLength };
         const offer = `${cluster} ${formatCidr(network)}`;
         const isWithin = usual.some((one) => one.address <= network.address && endOf(network) <= endOf(one));
-        const [judged] = judgeOffers([{ cluster, network, domain: "cluster.local" }], granted, []);
-        expect(judged?.needsApproval, offer).toBe(!isWithin && offer !== "a 172.20.0.0/16");
+        const [evaluated] = evaluateOffers([{ cluster, network, domain: "cluster.local" }], granted, []);
+        expect(evaluated?.needsApproval, offer).toBe(!isWithin && offer !== "a 172.20.0.0/16");
       }
 });

@@ -43,7 +43,7 @@ export interface Offer {
   readonly domain: string;
 }
 
-export interface JudgedOffer extends Offer {
+export interface EvaluatedOffer extends Offer {
   readonly needsApproval: boolean;
   /** Why hosts do not use the range, with the remedy. Undefined if the range has no conflict. */
   readonly refusal: string | undefined;
@@ -58,11 +58,11 @@ export interface JudgedOffer extends Offer {
  * on all hosts, because each cluster gets the domain of its first offer. `granted` holds the grants by cluster, and
  * `routes` the approved routes except `default`.
  */
-export function judgeOffers(
+export function evaluateOffers(
   all: readonly Offer[],
   granted: ReadonlyMap<string, Grant>,
   routes: readonly Cidr[],
-): readonly JudgedOffer[] {
+): readonly EvaluatedOffer[] {
   const offers = [...Map.groupBy(all, ({ cluster }) => cluster).values()].flatMap(distinctRanges);
   const ranked = <Item extends Offer>(items: readonly Item[], has: (grant: Grant, offer: Offer) => boolean) => {
     const rank = (offer: Offer) => {
@@ -72,34 +72,35 @@ export function judgeOffers(
     return items.toSorted((a, b) => rank(b) - rank(a) || compare(a.cluster, b.cluster));
   };
   const accepted: Offer[] = [];
-  const judged = ranked(offers, hasRange).map((offer) => {
+  const evaluated = ranked(offers, hasRange).map((offer) => {
     const needsApproval = !isUsual(offer.network) && !hasRange(granted.get(offer.cluster), offer);
     const refusal = refusalOf(offer, accepted, routes);
     if (refusal === undefined && !needsApproval) accepted.push(offer);
     return { ...offer, needsApproval, refusal };
   });
   const byDomain = ranked(accepted, (grant, { domain }) => grant.domain === domain);
-  return judged.map((offer) => {
+  return evaluated.map((offer) => {
     const { cluster } = byDomain.find(({ domain }) => domain === offer.domain) ?? offer;
     const reason = `names in ${offer.domain} belong to the cluster ${cluster}. Set the chart's services.domain, and let the cluster's DNS serve that domain`;
     return { ...offer, domainRefusal: cluster === offer.cluster ? undefined : reason };
   });
 }
 
-export const isAccepted = ({ needsApproval, refusal }: JudgedOffer): boolean => !needsApproval && refusal === undefined;
+export const isAccepted = ({ needsApproval, refusal }: EvaluatedOffer): boolean =>
+  !needsApproval && refusal === undefined;
 
 /**
  * Returns why hosts do not use the offer's range or domain, with the remedy, or undefined if they use both. `node` is
  * the id of a host that announces the offer.
  */
-export function offerProblem(offer: JudgedOffer, node: string): string | undefined {
+export function offerProblem(offer: EvaluatedOffer, node: string): string | undefined {
   const approval = `an admin must approve the range: weave route approve ${node} ${formatCidr(offer.network)}`;
   return offer.refusal ?? (offer.needsApproval ? approval : offer.domainRefusal);
 }
 
 /** Returns the ranges and the domain of a cluster's offer that hosts use now. */
-export function partsInUse(judged: readonly JudgedOffer[], cluster: string): Omit<Grant, "order"> {
-  const accepted = judged.filter((offer) => offer.cluster === cluster && isAccepted(offer));
+export function partsInUse(evaluated: readonly EvaluatedOffer[], cluster: string): Omit<Grant, "order"> {
+  const accepted = evaluated.filter((offer) => offer.cluster === cluster && isAccepted(offer));
   const domain = accepted.find(({ domainRefusal }) => domainRefusal === undefined)?.domain;
   return { ranges: accepted.map(({ network }) => network), domain };
 }
@@ -108,7 +109,7 @@ export function partsInUse(judged: readonly JudgedOffer[], cluster: string): Omi
  * Whether the cluster uses a range or a domain that no admin has reserved for it, so that a later offer could displace
  * it.
  */
-export function lacksGrant(offer: JudgedOffer, grant: Grant | undefined): boolean {
+export function lacksGrant(offer: EvaluatedOffer, grant: Grant | undefined): boolean {
   const lacksDomain = offer.domainRefusal === undefined && grant?.domain !== offer.domain;
   return isAccepted(offer) && (!hasRange(grant, offer) || lacksDomain);
 }

@@ -17,7 +17,7 @@ import { boxKeyBytes, encodeDescription, encodeSurveyMessage, type SurveyAnswer,
 
 const freshMs: Millis = 250;
 /** How long to wait for the router to describe this host. By then the requester has repeated its question. */
-const patienceMs: Millis = 5_000;
+const timeoutMs: Millis = 5_000;
 
 interface Own {
   readonly at: Millis;
@@ -28,7 +28,7 @@ interface Own {
 export class Answers {
   readonly #deps: SurveyDeps;
   #own: Own | undefined;
-  readonly #waiting = new Map<PeerKey, { readonly question: SurveyQuery; readonly at: Millis }>();
+  readonly #waiting = new Map<PeerKey, { readonly query: SurveyQuery; readonly at: Millis }>();
   /** The earliest time to request another description. */
   #describeAt: Millis = Number.NEGATIVE_INFINITY;
 
@@ -40,8 +40,8 @@ export class Answers {
     for (const key of this.#waiting.keys()) if (!present.has(key)) this.#waiting.delete(key);
   }
 
-  asked(now: Millis, requester: PeerKey, question: SurveyQuery): readonly SurveyOutput[] {
-    this.#waiting.set(requester, { question, at: now });
+  asked(now: Millis, requester: PeerKey, query: SurveyQuery): readonly SurveyOutput[] {
+    this.#waiting.set(requester, { query, at: now });
     return this.advance(now);
   }
 
@@ -55,8 +55,8 @@ export class Answers {
     const own = this.#own;
     if (own !== undefined && now < own.at + freshMs) return this.#answer(own);
     if (now < this.wakeAt()) return [];
-    for (const [requester, { at }] of this.#waiting) if (at < now - patienceMs) this.#waiting.delete(requester);
-    this.#describeAt = now + patienceMs;
+    for (const [requester, { at }] of this.#waiting) if (at < now - timeoutMs) this.#waiting.delete(requester);
+    this.#describeAt = now + timeoutMs;
     return [{ kind: "describe" }];
   }
 
@@ -66,10 +66,10 @@ export class Answers {
 
   #answer({ description, sentTo }: Own): readonly SurveyOutput[] {
     const due = [...this.#waiting].filter(([requester]) => !sentTo.has(requester));
-    return due.map(([to, { question }]) => {
+    return due.map(([to, { query }]) => {
       this.#waiting.delete(to);
       sentTo.add(to);
-      return { kind: "unicast", to, payload: encodeSurveyMessage(this.#answerTo(to, question, description)) };
+      return { kind: "unicast", to, payload: encodeSurveyMessage(this.#answerTo(to, query, description)) };
     });
   }
 

@@ -10,13 +10,7 @@ import { realCrypto as crypto } from "../../crypto/primitives.ts";
 import { payloadBytesMax } from "../gossip-types.ts";
 import { Survey } from "./survey.ts";
 import type { AppliedOutcome, SurveyOutput } from "./survey-types.ts";
-import {
-  decodeReasons,
-  decodeSurveyMessage,
-  encodeReasons,
-  encodeSurveyMessage,
-  recordsPerQuestionMax,
-} from "./wire.ts";
+import { decodeReasons, decodeSurveyMessage, encodeReasons, encodeSurveyMessage, recordsPerQueryMax } from "./wire.ts";
 
 const record: RecordVersionView = { set: "members", key: "admin/a", epoch: 0, version: 1_800_000_000_000 };
 const failed: AppliedOutcome = { state: "failed", reasons: ["cannot update the rules of secret-db"] };
@@ -47,8 +41,8 @@ const ask = (from: Host, to: Host, id = 1) =>
 function answerTo(from: Host, to: Host, outcome: AppliedOutcome, id = 1): Uint8Array {
   const [wanted] = deliver(from, to, ask(from, to, id));
   if (wanted?.kind !== "applied-wanted") expect.fail("the question was refused");
-  expect(wanted.question.records).toEqual([record]);
-  return payloadOf(to.survey.step(0, { kind: "applied", host: from.key, question: wanted.question, outcome }));
+  expect(wanted.query.records).toEqual([record]);
+  return payloadOf(to.survey.step(0, { kind: "applied", host: from.key, query: wanted.query, outcome }));
 }
 
 test("every member gets the state, only an admin gets the reasons, and a relay cannot read them", () => {
@@ -89,15 +83,15 @@ test("an answer says when reasons are cut short or left out", () => {
 
 test("a member's flood of questions is limited, and does not keep the admin from asking", () => {
   const { admin, member, target } = hostsOf();
-  const question = ask(member, target);
-  expect(Array.from({ length: 300 }, () => deliver(member, target, question)).flat()).toHaveLength(50);
+  const query = ask(member, target);
+  expect(Array.from({ length: 300 }, () => deliver(member, target, query)).flat()).toHaveLength(50);
   expect(deliver(admin, target, ask(admin, target))).toHaveLength(1);
-  expect(deliver(member, target, question, 1_000)).toHaveLength(1);
+  expect(deliver(member, target, query, 1_000)).toHaveLength(1);
 });
 
 describe("the wire", () => {
-  const encodeQuestion = (records: readonly object[]) =>
-    encodeSurveyMessage({ kind: "appliedQuestion", ...header, records: records as RecordVersionView[] });
+  const encodeQuery = (records: readonly object[]) =>
+    encodeSurveyMessage({ kind: "appliedQuery", ...header, records: records as RecordVersionView[] });
 
   test("any versions survive encoding", () => {
     const aRecord = fc.record({
@@ -108,8 +102,8 @@ describe("the wire", () => {
     });
     fc.assert(
       fc.property(fc.array(aRecord), (records) => {
-        expect(decodeSurveyMessage(encodeQuestion(records))).toEqual({
-          kind: "appliedQuestion",
+        expect(decodeSurveyMessage(encodeQuery(records))).toEqual({
+          kind: "appliedQuery",
           ...header,
           records,
           isComplete: false,
@@ -120,20 +114,20 @@ describe("the wire", () => {
 
   test("the largest question fits into a unicast", () => {
     const longest = { ...record, key: "k".repeat(recordKeyLengthMax) };
-    const bytes = encodeQuestion(Array.from({ length: recordsPerQuestionMax }, () => longest));
+    const bytes = encodeQuery(Array.from({ length: recordsPerQueryMax }, () => longest));
     expect(decodeSurveyMessage(bytes)).toBeDefined();
     expect(bytes.length).toBeLessThan(payloadBytesMax);
   });
 
   test.each([
-    ["too many records", Array.from({ length: recordsPerQuestionMax + 1 }, () => record)],
+    ["too many records", Array.from({ length: recordsPerQueryMax + 1 }, () => record)],
     ["an unknown set", [{ ...record, set: "topology" }]],
     ["a long key", [{ ...record, key: "k".repeat(recordKeyLengthMax + 1) }]],
     ["a key with a control character", [{ ...record, key: "a\nb" }]],
     ["a version that is not a number", [{ ...record, version: Number.NaN }]],
     ["a negative version", [{ ...record, version: -1 }]],
   ])("a question with %s is refused", (_, records) => {
-    expect(decodeSurveyMessage(encodeQuestion(records))).toBeUndefined();
+    expect(decodeSurveyMessage(encodeQuery(records))).toBeUndefined();
   });
 
   test.each([
@@ -151,8 +145,8 @@ describe("the wire", () => {
 
   test("no forged reasons make the requester throw", () => {
     const { admin, target } = hostsOf();
-    const question = decodeSurveyMessage(ask(admin, target));
-    const nonce = question?.kind === "appliedQuestion" ? question.nonce : expect.fail("no question");
+    const query = decodeSurveyMessage(ask(admin, target));
+    const nonce = query?.kind === "appliedQuery" ? query.nonce : expect.fail("no question");
     const aKey = fc.oneof(
       fc.constantFrom(new Uint8Array(), header.key),
       fc.uint8Array({ minLength: 32, maxLength: 32 }),
@@ -168,7 +162,7 @@ describe("the wire", () => {
 
   test("a question with an unusable public key does not make the host throw", () => {
     const { admin, target } = hostsOf();
-    const question = { kind: "appliedQuestion", ...header, records: [] } as const;
-    expect(target.survey.step(0, { kind: "applied", host: admin.key, question, outcome: failed })).toHaveLength(1);
+    const query = { kind: "appliedQuery", ...header, records: [] } as const;
+    expect(target.survey.step(0, { kind: "applied", host: admin.key, query, outcome: failed })).toHaveLength(1);
   });
 });

@@ -13,7 +13,7 @@ import { MessageRates } from "./message-rates.ts";
 import type { AppliedInput, AppliedOutcome, SurveyDeps, SurveyOutput } from "./survey-types.ts";
 import {
   type AppliedAnswer,
-  type AppliedQuestion,
+  type AppliedQuery,
   boxKeyBytes,
   boxNonceBytes,
   decodeReasons,
@@ -26,7 +26,7 @@ import {
 /** How many questions of one host are answered per second. A waiting caller asks about five times in its first second. */
 const perSecondMax = { admin: 200, other: 50 };
 
-interface OpenQuestion {
+interface OpenQuery {
   readonly id: number;
   readonly host: PeerKey;
   readonly nonce: string;
@@ -36,8 +36,8 @@ interface OpenQuestion {
 
 export class AppliedMessages {
   readonly #deps: SurveyDeps;
-  readonly #byId = new Map<number, OpenQuestion>();
-  readonly #byNonce = new Map<string, OpenQuestion>();
+  readonly #byId = new Map<number, OpenQuery>();
+  readonly #byNonce = new Map<string, OpenQuery>();
   readonly #rates = new MessageRates();
 
   constructor(deps: SurveyDeps) {
@@ -51,34 +51,34 @@ export class AppliedMessages {
   }
 
   close(id: number): void {
-    const question = this.#byId.get(id);
+    const query = this.#byId.get(id);
     this.#byId.delete(id);
-    if (question !== undefined) this.#byNonce.delete(question.nonce);
+    if (query !== undefined) this.#byNonce.delete(query.nonce);
   }
 
   /** Handles a question of `host`. Returns undefined if the host is over its rate limit. */
-  asked(now: Millis, host: PeerKey, question: AppliedQuestion): readonly SurveyOutput[] | undefined {
+  asked(now: Millis, host: PeerKey, query: AppliedQuery): readonly SurveyOutput[] | undefined {
     const limit = this.#deps.isAdmin(host) ? perSecondMax.admin : perSecondMax.other;
-    return this.#rates.admits(now, host, limit) ? [{ kind: "applied-wanted", host, question }] : undefined;
+    return this.#rates.admits(now, host, limit) ? [{ kind: "applied-wanted", host, query }] : undefined;
   }
 
-  answer(to: PeerKey, question: AppliedQuestion, { state, reasons, cause }: AppliedOutcome): readonly SurveyOutput[] {
+  answer(to: PeerKey, query: AppliedQuery, { state, reasons, cause }: AppliedOutcome): readonly SurveyOutput[] {
     const { crypto, random, isAdmin } = this.#deps;
-    const { nonce } = question;
+    const { nonce } = query;
     const secret = reasons.length > 0 && isAdmin(to) ? random.bytes(boxKeyBytes) : undefined;
     const key = secret ? crypto.x25519PublicKey(secret) : new Uint8Array();
-    const sealed = secret ? crypto.box(encodeReasons(bounded(reasons)), nonce, question.key, secret) : new Uint8Array();
+    const sealed = secret ? crypto.box(encodeReasons(bounded(reasons)), nonce, query.key, secret) : new Uint8Array();
     const payload = encodeSurveyMessage({ kind: "appliedAnswer", nonce, state, cause, key, reasons: sealed });
     return [{ kind: "unicast", to, payload }];
   }
 
   /** Handles an answer of `host`. Returns undefined if it is unsolicited or invalid, or if the host sends too many. */
   answered(now: Millis, host: PeerKey, answer: AppliedAnswer): readonly SurveyOutput[] | undefined {
-    const question = this.#byNonce.get(toHex(answer.nonce));
-    if (question?.host !== host) return undefined;
-    const reasons = answer.reasons.length === 0 ? [] : this.#decrypt(now, question, answer);
+    const query = this.#byNonce.get(toHex(answer.nonce));
+    if (query?.host !== host) return undefined;
+    const reasons = answer.reasons.length === 0 ? [] : this.#decrypt(now, query, answer);
     const { state, cause } = answer;
-    return reasons && [{ kind: "applied-received", id: question.id, outcome: { state, reasons, cause } }];
+    return reasons && [{ kind: "applied-received", id: query.id, outcome: { state, reasons, cause } }];
   }
 
   #open({
@@ -87,19 +87,19 @@ export class AppliedMessages {
     records,
     restriction,
     isComplete,
-  }: Extract<AppliedInput, { readonly kind: "ask-applied" }>): OpenQuestion {
+  }: Extract<AppliedInput, { readonly kind: "ask-applied" }>): OpenQuery {
     const { crypto, random } = this.#deps;
     const nonce = random.bytes(boxNonceBytes);
     const secret = random.bytes(boxKeyBytes);
     const key = crypto.x25519PublicKey(secret);
-    const payload = encodeSurveyMessage({ kind: "appliedQuestion", nonce, key, records, restriction, isComplete });
-    const question = { id, host, nonce: toHex(nonce), secret, payload };
-    this.#byId.set(id, question);
-    this.#byNonce.set(question.nonce, question);
-    return question;
+    const payload = encodeSurveyMessage({ kind: "appliedQuery", nonce, key, records, restriction, isComplete });
+    const query = { id, host, nonce: toHex(nonce), secret, payload };
+    this.#byId.set(id, query);
+    this.#byNonce.set(query.nonce, query);
+    return query;
   }
 
-  #decrypt(now: Millis, { host, secret }: OpenQuestion, answer: AppliedAnswer): readonly string[] | undefined {
+  #decrypt(now: Millis, { host, secret }: OpenQuery, answer: AppliedAnswer): readonly string[] | undefined {
     // A question stays open after an answer, so a host could make this one decrypt answers without end.
     if (answer.key.length !== boxKeyBytes || !this.#rates.admits(now, host, perSecondMax.admin)) return undefined;
     const bytes = this.#deps.crypto.openBox(answer.reasons, answer.nonce, answer.key, secret);

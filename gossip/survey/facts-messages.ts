@@ -9,7 +9,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import { MessageRates } from "./message-rates.ts";
 import type { SurveyDeps, SurveyOutput } from "./survey-types.ts";
-import { boxKeyBytes, boxNonceBytes, encodeSurveyMessage, type FactsAnswer, type FactsQuestion } from "./wire.ts";
+import { boxKeyBytes, boxNonceBytes, encodeSurveyMessage, type FactsAnswer, type FactsQuery } from "./wire.ts";
 
 /** How many questions of one host are answered per second. A question for the first page makes this host read its routes. */
 const perSecondMax = { admin: 100, member: 20 };
@@ -32,11 +32,11 @@ export class FactsMessages {
     const nonce = random.bytes(boxNonceBytes);
     const secret = random.bytes(boxKeyBytes);
     this.#open.set(to, { nonce, secret });
-    const payload = encodeSurveyMessage({ kind: "factsQuestion", nonce, key: crypto.x25519PublicKey(secret), after });
+    const payload = encodeSurveyMessage({ kind: "factsQuery", nonce, key: crypto.x25519PublicKey(secret), after });
     return [{ kind: "unicast", to, payload }];
   }
 
-  answer(to: PeerKey, { nonce, key }: FactsQuestion, plain: Uint8Array): readonly SurveyOutput[] {
+  answer(to: PeerKey, { nonce, key }: FactsQuery, plain: Uint8Array): readonly SurveyOutput[] {
     const { crypto, random } = this.#deps;
     const secret = random.bytes(boxKeyBytes);
     const page = crypto.box(plain, nonce, key, secret);
@@ -45,17 +45,17 @@ export class FactsMessages {
   }
 
   /** Handles a question of `host`. Returns undefined if the host is over its rate limit. */
-  asked(now: Millis, host: PeerKey, question: FactsQuestion): readonly SurveyOutput[] | undefined {
+  asked(now: Millis, host: PeerKey, query: FactsQuery): readonly SurveyOutput[] | undefined {
     const limit = this.#deps.isAdmin(host) ? perSecondMax.admin : perSecondMax.member;
-    return this.#rates.admits(now, host, limit) ? [{ kind: "facts-wanted", host, question }] : undefined;
+    return this.#rates.admits(now, host, limit) ? [{ kind: "facts-wanted", host, query }] : undefined;
   }
 
   /** Decrypts the page that `host` sent. Returns undefined if the answer is unsolicited or invalid. */
   answered(host: PeerKey, answer: FactsAnswer): readonly SurveyOutput[] | undefined {
-    const question = this.#open.get(host);
-    if (question === undefined || !bytesEqual(question.nonce, answer.nonce)) return undefined;
+    const query = this.#open.get(host);
+    if (query === undefined || !bytesEqual(query.nonce, answer.nonce)) return undefined;
     this.#open.delete(host);
-    const page = this.#deps.crypto.openBox(answer.page, answer.nonce, answer.key, question.secret);
+    const page = this.#deps.crypto.openBox(answer.page, answer.nonce, answer.key, query.secret);
     return page && [{ kind: "facts-received", host, page }];
   }
 }

@@ -16,7 +16,7 @@ import {
   encodeSurveyMessage,
   type FlowMessage,
   type PageAnswer,
-  type PageQuestion,
+  type PageQuery,
 } from "./wire.ts";
 
 /** How many messages one host may send per second. An admin needs about 70 to read all pages of a flow record. */
@@ -40,10 +40,10 @@ export class FlowMessages {
     const nonce = random.bytes(boxNonceBytes);
     const secret = random.bytes(boxKeyBytes);
     this.#open.set(to, { nonce, secret });
-    return unicast(to, { kind: "pageQuestion", nonce, key: crypto.x25519PublicKey(secret), after });
+    return unicast(to, { kind: "pageQuery", nonce, key: crypto.x25519PublicKey(secret), after });
   }
 
-  answer(to: PeerKey, { nonce, key }: PageQuestion, page: Uint8Array): readonly SurveyOutput[] {
+  answer(to: PeerKey, { nonce, key }: PageQuery, page: Uint8Array): readonly SurveyOutput[] {
     const { crypto, random } = this.#deps;
     const secret = random.bytes(boxKeyBytes);
     const sealed = crypto.box(page, nonce, key, secret);
@@ -55,16 +55,16 @@ export class FlowMessages {
     if (message.kind === "pageAnswer") return this.#answered(host, message);
     if (!this.#admits(now, host)) return undefined;
     if (message.kind === "probe") return [{ kind: "probe-announced", host, probe: message }];
-    if (this.#deps.isAdmin(host)) return [{ kind: "flow-page-wanted", host, question: message }];
+    if (this.#deps.isAdmin(host)) return [{ kind: "flow-page-wanted", host, query: message }];
     return unicast(host, { kind: "pageAnswer", nonce: message.nonce, key: message.key, page: new Uint8Array() });
   }
 
   #answered(host: PeerKey, { nonce, key, page: sealed }: PageAnswer): readonly SurveyOutput[] | undefined {
-    const question = this.#open.get(host);
-    if (question === undefined || !bytesEqual(question.nonce, nonce)) return undefined;
+    const query = this.#open.get(host);
+    if (query === undefined || !bytesEqual(query.nonce, nonce)) return undefined;
     this.#open.delete(host);
     if (sealed.length === 0) return [{ kind: "flow-page-received", host, page: undefined }];
-    const page = this.#deps.crypto.openBox(sealed, nonce, key, question.secret);
+    const page = this.#deps.crypto.openBox(sealed, nonce, key, query.secret);
     return page && [{ kind: "flow-page-received", host, page }];
   }
 

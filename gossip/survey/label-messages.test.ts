@@ -6,7 +6,7 @@ import { realCrypto as crypto } from "../../crypto/primitives.ts";
 import { payloadBytesMax } from "../gossip-types.ts";
 import { Survey } from "./survey.ts";
 import type { SurveyOutput } from "./survey-types.ts";
-import { idsPerQuestionMax, labelPageBytesMax } from "./wire.ts";
+import { idsPerQueryMax, labelPageBytesMax } from "./wire.ts";
 
 function hostOf(seed: number) {
   const identity = deriveIdentity(crypto, seededRandom(seed).bytes(32));
@@ -27,7 +27,7 @@ const ask = (from: Host, to: Host, ids = ["web"]) =>
 function answerTo(from: Host, to: Host, page: Uint8Array): Uint8Array {
   const [wanted] = deliver(from, to, ask(from, to));
   if (wanted?.kind !== "labels-wanted") expect.fail("the question was refused");
-  return payloadOf(to.survey.step(0, { kind: "labels", host: from.key, question: wanted.question, page }));
+  return payloadOf(to.survey.step(0, { kind: "labels", host: from.key, query: wanted.query, page }));
 }
 
 test("an answer counts once, only from the host that was asked, and even after the question was repeated", () => {
@@ -44,8 +44,8 @@ test("an answer counts once, only from the host that was asked, and even after t
 test("the largest messages fit into a unicast, and larger ones are refused", () => {
   const [proxy, home] = [hostOf(1), hostOf(2)];
   const ids = (count: number) => Array.from({ length: count }, () => "x".repeat(128));
-  expect(deliver(proxy, home, ask(proxy, home, ids(idsPerQuestionMax)))).toHaveLength(1);
-  expect(deliver(proxy, home, ask(proxy, home, ids(idsPerQuestionMax + 1)))).toEqual([]);
+  expect(deliver(proxy, home, ask(proxy, home, ids(idsPerQueryMax)))).toHaveLength(1);
+  expect(deliver(proxy, home, ask(proxy, home, ids(idsPerQueryMax + 1)))).toEqual([]);
   expect(deliver(home, proxy, answerTo(proxy, home, new Uint8Array(labelPageBytesMax + 1)))).toEqual([]);
   const largest = answerTo(proxy, home, new Uint8Array(labelPageBytesMax));
   expect(largest.length).toBeLessThan(payloadBytesMax);

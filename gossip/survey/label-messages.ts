@@ -10,10 +10,10 @@ import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import { MessageRates } from "./message-rates.ts";
 import type { SurveyDeps, SurveyOutput } from "./survey-types.ts";
-import { boxKeyBytes, boxNonceBytes, encodeSurveyMessage, type LabelsAnswer, type LabelsQuestion } from "./wire.ts";
+import { boxKeyBytes, boxNonceBytes, encodeSurveyMessage, type LabelsAnswer, type LabelsQuery } from "./wire.ts";
 
 /** How many questions of one host are answered per second. */
-export const labelQuestionsPerSecondMax = 10;
+export const labelQueriesPerSecondMax = 10;
 
 export class LabelMessages {
   readonly #deps: SurveyDeps;
@@ -35,11 +35,11 @@ export class LabelMessages {
     this.#open.set(to, open);
     const key = crypto.x25519PublicKey(open.secret);
     return [
-      { kind: "unicast", to, payload: encodeSurveyMessage({ kind: "labelsQuestion", nonce: open.nonce, key, ids }) },
+      { kind: "unicast", to, payload: encodeSurveyMessage({ kind: "labelsQuery", nonce: open.nonce, key, ids }) },
     ];
   }
 
-  answer(to: PeerKey, { nonce, key }: LabelsQuestion, plain: Uint8Array): readonly SurveyOutput[] {
+  answer(to: PeerKey, { nonce, key }: LabelsQuery, plain: Uint8Array): readonly SurveyOutput[] {
     const { crypto, random } = this.#deps;
     const secret = random.bytes(boxKeyBytes);
     const page = crypto.box(plain, nonce, key, secret);
@@ -48,17 +48,17 @@ export class LabelMessages {
   }
 
   /** Handles a question of `host`. Returns undefined if the host is over its rate limit. */
-  asked(now: Millis, host: PeerKey, question: LabelsQuestion): readonly SurveyOutput[] | undefined {
-    if (!this.#rates.admits(now, host, labelQuestionsPerSecondMax)) return undefined;
-    return [{ kind: "labels-wanted", host, question }];
+  asked(now: Millis, host: PeerKey, query: LabelsQuery): readonly SurveyOutput[] | undefined {
+    if (!this.#rates.admits(now, host, labelQueriesPerSecondMax)) return undefined;
+    return [{ kind: "labels-wanted", host, query }];
   }
 
   /** Decrypts the page that `host` sent. Returns undefined if the answer is unsolicited or invalid. */
   answered(host: PeerKey, answer: LabelsAnswer): readonly SurveyOutput[] | undefined {
-    const question = this.#open.get(host);
-    if (question === undefined || !bytesEqual(question.nonce, answer.nonce)) return undefined;
+    const query = this.#open.get(host);
+    if (query === undefined || !bytesEqual(query.nonce, answer.nonce)) return undefined;
     this.#open.delete(host);
-    const page = this.#deps.crypto.openBox(answer.page, answer.nonce, answer.key, question.secret);
+    const page = this.#deps.crypto.openBox(answer.page, answer.nonce, answer.key, query.secret);
     return page && [{ kind: "labels-received", host, page }];
   }
 }

@@ -9,7 +9,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import { MessageRates } from "./message-rates.ts";
 import type { SurveyDeps, SurveyOutput } from "./survey-types.ts";
-import { boxKeyBytes, boxNonceBytes, encodeSurveyMessage, type SettingsAnswer, type SettingsQuestion } from "./wire.ts";
+import { boxKeyBytes, boxNonceBytes, encodeSurveyMessage, type SettingsAnswer, type SettingsQuery } from "./wire.ts";
 
 /** How many questions of one admin are answered per second. A command asks once or twice. */
 const perSecondMax = 50;
@@ -32,11 +32,11 @@ export class SettingsMessages {
     const nonce = random.bytes(boxNonceBytes);
     const secret = random.bytes(boxKeyBytes);
     this.#open.set(to, { nonce, secret });
-    const payload = encodeSurveyMessage({ kind: "settingsQuestion", nonce, key: crypto.x25519PublicKey(secret) });
+    const payload = encodeSurveyMessage({ kind: "settingsQuery", nonce, key: crypto.x25519PublicKey(secret) });
     return [{ kind: "unicast", to, payload }];
   }
 
-  answer(to: PeerKey, { nonce, key }: SettingsQuestion, settings: Uint8Array): readonly SurveyOutput[] {
+  answer(to: PeerKey, { nonce, key }: SettingsQuery, settings: Uint8Array): readonly SurveyOutput[] {
     const { crypto, random } = this.#deps;
     const secret = random.bytes(boxKeyBytes);
     const page = crypto.box(settings, nonce, key, secret);
@@ -45,17 +45,17 @@ export class SettingsMessages {
   }
 
   /** Handles a request for this host's settings. Returns undefined if `host` is not an admin, or is over its limit. */
-  asked(now: Millis, host: PeerKey, question: SettingsQuestion): readonly SurveyOutput[] | undefined {
+  asked(now: Millis, host: PeerKey, query: SettingsQuery): readonly SurveyOutput[] | undefined {
     if (!this.#deps.isAdmin(host)) return undefined;
-    return this.#rates.admits(now, host, perSecondMax) ? [{ kind: "settings-wanted", host, question }] : undefined;
+    return this.#rates.admits(now, host, perSecondMax) ? [{ kind: "settings-wanted", host, query }] : undefined;
   }
 
   /** Decrypts the settings that `host` sent. Returns undefined if the answer is unsolicited or invalid. */
   answered(host: PeerKey, { nonce, key, page }: SettingsAnswer): readonly SurveyOutput[] | undefined {
-    const question = this.#open.get(host);
-    if (question === undefined || !bytesEqual(question.nonce, nonce)) return undefined;
+    const query = this.#open.get(host);
+    if (query === undefined || !bytesEqual(query.nonce, nonce)) return undefined;
     this.#open.delete(host);
-    const settings = this.#deps.crypto.openBox(page, nonce, key, question.secret);
+    const settings = this.#deps.crypto.openBox(page, nonce, key, query.secret);
     return settings && [{ kind: "settings-received", host, settings }];
   }
 }

@@ -9,11 +9,11 @@ import type { HostDescription } from "./description.ts";
 import type {
   AnnouncedProbe,
   AppliedAnswer,
-  AppliedQuestion,
-  FactsQuestion,
-  LabelsQuestion,
-  PageQuestion,
-  SettingsQuestion,
+  AppliedQuery,
+  FactsQuery,
+  LabelsQuery,
+  PageQuery,
+  SettingsQuery,
 } from "./wire.ts";
 
 export interface SurveyDeps {
@@ -29,12 +29,12 @@ export type FlowInput =
   /** Asks a host for the page of its flow record after the cursor `after`. Replaces any open question to that host. */
   | { readonly kind: "ask-flow-page"; readonly host: PeerKey; readonly after: string }
   /** The answer to `flow-page-wanted`. */
-  | { readonly kind: "flow-page"; readonly host: PeerKey; readonly question: PageQuestion; readonly page: Uint8Array }
+  | { readonly kind: "flow-page"; readonly host: PeerKey; readonly query: PageQuery; readonly page: Uint8Array }
   | { readonly kind: "announce-probe"; readonly host: PeerKey; readonly probe: AnnouncedProbe };
 
 export type FlowOutput =
   /** An admin asks for a page of this host's flow record. */
-  | { readonly kind: "flow-page-wanted"; readonly host: PeerKey; readonly question: PageQuestion }
+  | { readonly kind: "flow-page-wanted"; readonly host: PeerKey; readonly query: PageQuery }
   /** The answer to `ask-flow-page`. `page` is undefined if `host` refused because this host is not an admin. */
   | { readonly kind: "flow-page-received"; readonly host: PeerKey; readonly page: Uint8Array | undefined }
   | { readonly kind: "probe-announced"; readonly host: PeerKey; readonly probe: AnnouncedProbe };
@@ -46,13 +46,13 @@ export type SettingsInput =
   | {
       readonly kind: "settings";
       readonly host: PeerKey;
-      readonly question: SettingsQuestion;
+      readonly query: SettingsQuery;
       readonly settings: Uint8Array;
     };
 
 export type SettingsOutput =
   /** An admin asks for this host's settings. */
-  | { readonly kind: "settings-wanted"; readonly host: PeerKey; readonly question: SettingsQuestion }
+  | { readonly kind: "settings-wanted"; readonly host: PeerKey; readonly query: SettingsQuery }
   /** The answer to `ask-settings`. */
   | { readonly kind: "settings-received"; readonly host: PeerKey; readonly settings: Uint8Array };
 
@@ -60,11 +60,11 @@ export type LabelsInput =
   /** Asks a host for the shared labels of its containers with these ids. */
   | { readonly kind: "ask-labels"; readonly host: PeerKey; readonly ids: readonly string[] }
   /** The answer to `labels-wanted`. */
-  | { readonly kind: "labels"; readonly host: PeerKey; readonly question: LabelsQuestion; readonly page: Uint8Array };
+  | { readonly kind: "labels"; readonly host: PeerKey; readonly query: LabelsQuery; readonly page: Uint8Array };
 
 export type LabelsOutput =
   /** A host asks for the shared labels of this host's containers. It may have no right to them. */
-  | { readonly kind: "labels-wanted"; readonly host: PeerKey; readonly question: LabelsQuestion }
+  | { readonly kind: "labels-wanted"; readonly host: PeerKey; readonly query: LabelsQuery }
   /** The answer to `ask-labels`. */
   | { readonly kind: "labels-received"; readonly host: PeerKey; readonly page: Uint8Array };
 
@@ -72,11 +72,11 @@ export type FactsInput =
   /** Asks a host for the page of its facts with the number `after`. Replaces any open question to that host. */
   | { readonly kind: "ask-facts"; readonly host: PeerKey; readonly after: string }
   /** The answer to `facts-wanted`. */
-  | { readonly kind: "facts"; readonly host: PeerKey; readonly question: FactsQuestion; readonly page: Uint8Array };
+  | { readonly kind: "facts"; readonly host: PeerKey; readonly query: FactsQuery; readonly page: Uint8Array };
 
 export type FactsOutput =
   /** A host asks for this host's facts. It may have no right to them. */
-  | { readonly kind: "facts-wanted"; readonly host: PeerKey; readonly question: FactsQuestion }
+  | { readonly kind: "facts-wanted"; readonly host: PeerKey; readonly query: FactsQuery }
   /** The answer to `ask-facts`. */
   | { readonly kind: "facts-received"; readonly host: PeerKey; readonly page: Uint8Array };
 
@@ -92,7 +92,7 @@ export interface AppliedOutcome {
 }
 
 /** The content of a question. */
-export type AppliedRequest = Pick<AppliedQuestion, "records" | "restriction" | "isComplete">;
+export type AppliedRequest = Pick<AppliedQuery, "records" | "restriction" | "isComplete">;
 
 export type AppliedInput =
   /** Asks a host whether it has applied the records. With the `id` of an open question, it repeats that question. */
@@ -103,13 +103,13 @@ export type AppliedInput =
   | {
       readonly kind: "applied";
       readonly host: PeerKey;
-      readonly question: AppliedQuestion;
+      readonly query: AppliedQuery;
       readonly outcome: AppliedOutcome;
     };
 
 export type AppliedOutput =
   /** A member asks whether this host has applied records. */
-  | { readonly kind: "applied-wanted"; readonly host: PeerKey; readonly question: AppliedQuestion }
+  | { readonly kind: "applied-wanted"; readonly host: PeerKey; readonly query: AppliedQuery }
   /** An answer to `ask-applied`. */
   | { readonly kind: "applied-received"; readonly id: number; readonly outcome: AppliedOutcome };
 

@@ -169,9 +169,9 @@ describe("a survey", () => {
     expect(looker.survey.status().asked - asked).toBeLessThanOrEqual(30 * 20);
     const ages = [...looker.survey.status().descriptions.values()].map(({ at }) => mesh.now - at);
     expect(Math.max(...ages)).toBeLessThan(16_000);
-    const questions = mesh.sent.filter(({ from }) => from === looker.key);
+    const queries = mesh.sent.filter(({ from }) => from === looker.key);
     for (let at = 0; at < mesh.now; at += 1_000)
-      expect(questions.filter((one) => one.at >= at && one.at < at + 1_000).length).toBeLessThanOrEqual(40);
+      expect(queries.filter((one) => one.at >= at && one.at < at + 1_000).length).toBeLessThanOrEqual(40);
   });
 
   it("describes a host once for all who ask at a time, and goes on when one does not answer", () => {
@@ -199,19 +199,19 @@ describe("a survey", () => {
     const [looker, honest, other] = mesh.hosts as [Mesh["hosts"][number], Mesh["hosts"][number], Mesh["hosts"][number]];
     mesh.silent.add(honest.key);
     mesh.feed(looker.key, { kind: "look" });
-    const question = mesh.sent.find(({ to }) => to === honest.key)!;
+    const query = mesh.sent.find(({ to }) => to === honest.key)!;
     const before = looker.survey.status().refused;
     const take = (source: PeerKey, payload: Uint8Array) => mesh.feed(looker.key, { kind: "unicast", source, payload });
 
     // The other host answers a question that was not its own.
-    mesh.feed(other.key, { kind: "unicast", source: looker.key, payload: question.payload });
+    mesh.feed(other.key, { kind: "unicast", source: looker.key, payload: query.payload });
     take(other.key, mesh.sent.findLast(({ from }) => from === other.key)!.payload);
     take(honest.key, Uint8Array.of(255, 1, 2));
     expect(told(looker).has(honest.key)).toBe(false);
     expect(looker.survey.status().refused - before).toBeGreaterThanOrEqual(2);
 
     mesh.silent.clear();
-    mesh.feed(honest.key, { kind: "unicast", source: looker.key, payload: question.payload });
+    mesh.feed(honest.key, { kind: "unicast", source: looker.key, payload: query.payload });
     expect(told(looker).get(honest.key)).toBe(honest.key);
     const refused = looker.survey.status().refused;
     take(honest.key, mesh.sent.findLast(({ from }) => from === honest.key)!.payload);
@@ -229,7 +229,7 @@ describe("a survey", () => {
     const nonce = new Uint8Array(24);
     for (let sent = 0; sent < 10_000; sent++) {
       mesh.now = sent;
-      const payload = encodeSurveyMessage({ kind: "question", nonce, key: new Uint8Array(32) });
+      const payload = encodeSurveyMessage({ kind: "query", nonce, key: new Uint8Array(32) });
       mesh.feed(victim.key, { kind: "unicast", source: flooder.key, payload });
       if (sent === 5_010) mesh.feed(looker.key, { kind: "look", once: true });
     }
@@ -250,7 +250,7 @@ describe("a page of the flow record", () => {
     mesh.feed(admin, { kind: "ask-flow-page", host: member, after: "key" });
     const [wanted] = mesh.flowOutputs.splice(0);
     if (wanted?.kind !== "flow-page-wanted") return expect.fail("the host was not asked");
-    expect([wanted.host, wanted.question.after]).toEqual([admin, "key"]);
+    expect([wanted.host, wanted.query.after]).toEqual([admin, "key"]);
     for (const _ of [1, 2]) mesh.feed(member, { ...wanted, kind: "flow-page", page });
     expect(mesh.flowOutputs).toEqual([{ kind: "flow-page-received", host: member, page }]);
   });

@@ -1,5 +1,5 @@
 /**
- * Asks the other hosts for their descriptions while a user looks at the mesh (`questions.ts`), and answers their questions
+ * Asks the other hosts for their descriptions while a user looks at the mesh (`queries.ts`), and answers their questions
  * (`answers.ts`). While no user looks, this host sends no questions.
  *
  * An answer repeats the question's nonce, so an old answer is not accepted. Malformed answers, and answers without
@@ -15,14 +15,14 @@ import { AppliedMessages } from "./applied-messages.ts";
 import { FactsMessages } from "./facts-messages.ts";
 import { FlowMessages, unicast } from "./flow-messages.ts";
 import { LabelMessages } from "./label-messages.ts";
-import { SurveyQueries } from "./questions.ts";
+import { SurveyQueries } from "./queries.ts";
 import { SettingsMessages } from "./settings-messages.ts";
 import type { SurveyDeps, SurveyInput, SurveyOutput, SurveyStatus } from "./survey-types.ts";
 import { decodeSurveyMessage } from "./wire.ts";
 
 export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> {
   readonly #identity: Identity;
-  readonly #questions: SurveyQueries;
+  readonly #queries: SurveyQueries;
   readonly #answers: Answers;
   readonly #flows: FlowMessages;
   readonly #settings: SettingsMessages;
@@ -33,7 +33,7 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
 
   constructor(deps: SurveyDeps, identity: Identity) {
     this.#identity = identity;
-    this.#questions = new SurveyQueries(deps);
+    this.#queries = new SurveyQueries(deps);
     this.#answers = new Answers(deps);
     this.#flows = new FlowMessages(deps);
     this.#settings = new SettingsMessages(deps);
@@ -45,12 +45,12 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
   step(now: Millis, input: SurveyInput): readonly SurveyOutput[] {
     switch (input.kind) {
       case "wake":
-        return [...this.#questions.advance(now), ...this.#answers.advance(now)];
+        return [...this.#queries.advance(now), ...this.#answers.advance(now)];
       case "look":
-        return input.once === true ? this.#questions.askOnce(now, input.except) : this.#questions.look(now);
+        return input.once === true ? this.#queries.askOnce(now, input.except) : this.#queries.look(now);
       case "peers": {
         const others = new Set([...input.present].filter((key) => key !== this.#identity.key));
-        this.#questions.peers(others);
+        this.#queries.peers(others);
         this.#answers.peers(others);
         this.#flows.peers(others);
         this.#settings.peers(others);
@@ -65,37 +65,37 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
       case "ask-flow-page":
         return this.#flows.ask(input.host, input.after);
       case "flow-page":
-        return this.#flows.answer(input.host, input.question, input.page);
+        return this.#flows.answer(input.host, input.query, input.page);
       case "ask-settings":
         return this.#settings.ask(input.host);
       case "settings":
-        return this.#settings.answer(input.host, input.question, input.settings);
+        return this.#settings.answer(input.host, input.query, input.settings);
       case "ask-labels":
         return this.#labels.ask(input.host, input.ids);
       case "labels":
-        return this.#labels.answer(input.host, input.question, input.page);
+        return this.#labels.answer(input.host, input.query, input.page);
       case "ask-facts":
         return this.#facts.ask(input.host, input.after);
       case "facts":
-        return this.#facts.answer(input.host, input.question, input.page);
+        return this.#facts.answer(input.host, input.query, input.page);
       case "ask-applied":
         return this.#applied.ask(input);
       case "end-applied":
         this.#applied.close(input.id);
         return [];
       case "applied":
-        return this.#applied.answer(input.host, input.question, input.outcome);
+        return this.#applied.answer(input.host, input.query, input.outcome);
       case "announce-probe":
         return unicast(input.host, { ...input.probe, kind: "probe" });
     }
   }
 
   wakeAt(): Millis {
-    return Math.min(this.#questions.wakeAt(), this.#answers.wakeAt());
+    return Math.min(this.#queries.wakeAt(), this.#answers.wakeAt());
   }
 
   status(): SurveyStatus {
-    const { kept: descriptions, asked } = this.#questions;
+    const { kept: descriptions, asked } = this.#queries;
     return { descriptions, asked, refused: this.#refused };
   }
 
@@ -111,27 +111,27 @@ export class Survey implements Machine<SurveyInput, SurveyOutput, SurveyStatus> 
     switch (message?.kind) {
       case undefined:
         return undefined;
-      case "question":
+      case "query":
         return this.#answers.asked(now, source, message);
       case "answer":
-        return this.#questions.answered(now, source, message) ? [] : undefined;
-      case "settingsQuestion":
+        return this.#queries.answered(now, source, message) ? [] : undefined;
+      case "settingsQuery":
         return this.#settings.asked(now, source, message);
       case "settingsAnswer":
         return this.#settings.answered(source, message);
-      case "labelsQuestion":
+      case "labelsQuery":
         return this.#labels.asked(now, source, message);
       case "labelsAnswer":
         return this.#labels.answered(source, message);
-      case "factsQuestion":
+      case "factsQuery":
         return this.#facts.asked(now, source, message);
       case "factsAnswer":
         return this.#facts.answered(source, message);
-      case "appliedQuestion":
+      case "appliedQuery":
         return this.#applied.asked(now, source, message);
       case "appliedAnswer":
         return this.#applied.answered(now, source, message);
-      case "pageQuestion":
+      case "pageQuery":
       case "pageAnswer":
       case "probe":
         return this.#flows.receive(now, source, message);

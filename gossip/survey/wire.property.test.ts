@@ -156,15 +156,15 @@ test("the id of a policy cannot contain a command, because the map offers it for
 
 test("a question and an answer keep their bytes for ever", () => {
   const [nonce, key] = [new Uint8Array(24).fill(1), new Uint8Array(32).fill(2)];
-  const question = { kind: "question", nonce, key } as const;
-  expect(toHex(encodeSurveyMessage(question))).toBe(`0a3c0a18${toHex(nonce)}1a20${toHex(key)}`);
+  const query = { kind: "query", nonce, key } as const;
+  expect(toHex(encodeSurveyMessage(query))).toBe(`0a3c0a18${toHex(nonce)}1a20${toHex(key)}`);
   const answer = { kind: "answer", nonce, description: Uint8Array.of(7), key } as const;
   expect(toHex(encodeSurveyMessage(answer))).toBe(`123f0a18${toHex(nonce)}1201071a20${toHex(key)}`);
-  for (const message of [question, answer]) {
+  for (const message of [query, answer]) {
     expect(decodeSurveyMessage(encodeSurveyMessage(message))).toEqual(message);
     // tweetnacl throws for a key of another length.
     expect(decodeSurveyMessage(encodeSurveyMessage({ ...message, key: key.slice(1) }))).toBeUndefined();
   }
-  expect(decodeSurveyMessage(encodeSurveyMessage({ ...question, key: new Uint8Array(0) }))).toBeUndefined();
+  expect(decodeSurveyMessage(encodeSurveyMessage({ ...query, key: new Uint8Array(0) }))).toBeUndefined();
   expect(decodeSurveyMessage(fromHex("0a020a00")!)).toBeUndefined();
 });

@@ -3,12 +3,12 @@
  *
  *   Question     nonce (24), key (32)
  *   Answer       nonce (24), description (up to `descriptionBytesMax`) in a NaCl box, key (32)
- *   PageQuestion nonce (24), key (32), after (up to `cursorLengthMax`)
+ *   PageQuery nonce (24), key (32), after (up to `cursorLengthMax`)
  *   PageAnswer   nonce (24), key (32), page (up to `pageBytesMax`) in a NaCl box
  *   Probe        two addresses, protocol, port
- *   AppliedQuestion  nonce (24), key (32), up to `recordsPerQuestionMax` versions of records, a kind of restriction
+ *   AppliedQuery  nonce (24), key (32), up to `recordsPerQueryMax` versions of records, a kind of restriction
  *   AppliedAnswer    nonce (24), state, cause, and optionally a key (32) and reasons in a NaCl box
- *   LabelsQuestion   nonce (24), key (32), up to `idsPerQuestionMax` container ids
+ *   LabelsQuery   nonce (24), key (32), up to `idsPerQueryMax` container ids
  *   LabelsAnswer     nonce (24), key (32), page (up to `labelPageBytesMax`) in a NaCl box
  *   Description  with the limits of `description.ts`
  */
@@ -54,8 +54,8 @@ export const descriptionBytesMax = 131_072;
 export const pageBytesMax = 98_304;
 export const cursorLengthMax = 64;
 /** A question with this many records fits into one unicast, even if all have the longest key. */
-export const recordsPerQuestionMax = 128;
-export const idsPerQuestionMax = 256;
+export const recordsPerQueryMax = 128;
+export const idsPerQueryMax = 256;
 /** A page of shared labels holds at least the largest container, and fits into one unicast. */
 export const labelPageBytesMax = 200 * 1_024;
 export const surveyReasonsMax = 16;
@@ -66,27 +66,27 @@ const reasonsBytesMax = surveyReasonsMax * (surveyReasonBytesMax + 3);
 /** Policy ids must be free of shell syntax, because the map shows them in commands that users copy into a shell. */
 const policyId = /^\w[\w./-]*$/;
 
-const question = { nonce: bytesField(boxNonceBytes), key: bytesField(boxKeyBytes) };
+const query = { nonce: bytesField(boxNonceBytes), key: bytesField(boxKeyBytes) };
 const address = v.pipe(v.string(), v.check(isIp));
 const messages = {
-  answer: caseOf("answer", { ...question, description: bytesUpTo(descriptionBytesMax + boxOverheadBytes) }),
-  question: caseOf("question", question),
-  pageQuestion: caseOf("pageQuestion", { ...question, after: v.pipe(v.string(), v.maxLength(cursorLengthMax)) }),
-  pageAnswer: caseOf("pageAnswer", { ...question, page: bytesUpTo(pageBytesMax + boxOverheadBytes) }),
-  settingsQuestion: caseOf("settingsQuestion", question),
-  settingsAnswer: caseOf("settingsAnswer", { ...question, page: bytesUpTo(pageBytesMax + boxOverheadBytes) }),
-  labelsQuestion: caseOf("labelsQuestion", { ...question, ids: listField(printableUpTo(128), idsPerQuestionMax) }),
-  labelsAnswer: caseOf("labelsAnswer", { ...question, page: bytesUpTo(labelPageBytesMax + boxOverheadBytes) }),
-  factsQuestion: caseOf("factsQuestion", { ...question, after: v.pipe(v.string(), v.regex(/^\d{1,3}$/)) }),
-  factsAnswer: caseOf("factsAnswer", { ...question, page: bytesUpTo(pageBytesMax + boxOverheadBytes) }),
-  appliedQuestion: caseOf("appliedQuestion", {
-    ...question,
-    records: listField(RecordVersionView, recordsPerQuestionMax),
+  answer: caseOf("answer", { ...query, description: bytesUpTo(descriptionBytesMax + boxOverheadBytes) }),
+  query: caseOf("query", query),
+  pageQuery: caseOf("pageQuery", { ...query, after: v.pipe(v.string(), v.maxLength(cursorLengthMax)) }),
+  pageAnswer: caseOf("pageAnswer", { ...query, page: bytesUpTo(pageBytesMax + boxOverheadBytes) }),
+  settingsQuery: caseOf("settingsQuery", query),
+  settingsAnswer: caseOf("settingsAnswer", { ...query, page: bytesUpTo(pageBytesMax + boxOverheadBytes) }),
+  labelsQuery: caseOf("labelsQuery", { ...query, ids: listField(printableUpTo(128), idsPerQueryMax) }),
+  labelsAnswer: caseOf("labelsAnswer", { ...query, page: bytesUpTo(labelPageBytesMax + boxOverheadBytes) }),
+  factsQuery: caseOf("factsQuery", { ...query, after: v.pipe(v.string(), v.regex(/^\d{1,3}$/)) }),
+  factsAnswer: caseOf("factsAnswer", { ...query, page: bytesUpTo(pageBytesMax + boxOverheadBytes) }),
+  appliedQuery: caseOf("appliedQuery", {
+    ...query,
+    records: listField(RecordVersionView, recordsPerQueryMax),
     restriction: v.fallback(v.optional(v.picklist(restrictionKinds)), undefined),
     isComplete: v.optional(v.boolean()),
   }),
   appliedAnswer: caseOf("appliedAnswer", {
-    nonce: question.nonce,
+    nonce: query.nonce,
     state: v.fallback(v.picklist(["applied", "pending", "failed"]), "pending"),
     key: bytesField(0, boxKeyBytes),
     reasons: bytesUpTo(reasonsBytesMax + boxOverheadBytes),
@@ -99,31 +99,31 @@ const messages = {
     port: numberIn(0, 65_535),
   }),
 };
-export type SurveyQuery = v.InferOutput<typeof messages.question>;
+export type SurveyQuery = v.InferOutput<typeof messages.query>;
 export type SurveyAnswer = v.InferOutput<typeof messages.answer>;
-export type PageQuestion = v.InferOutput<typeof messages.pageQuestion>;
+export type PageQuery = v.InferOutput<typeof messages.pageQuery>;
 export type PageAnswer = v.InferOutput<typeof messages.pageAnswer>;
 export type AnnouncedProbe = Omit<v.InferOutput<typeof messages.probe>, "kind">;
-export type FlowMessage = PageQuestion | PageAnswer | v.InferOutput<typeof messages.probe>;
-export type SettingsQuestion = v.InferOutput<typeof messages.settingsQuestion>;
+export type FlowMessage = PageQuery | PageAnswer | v.InferOutput<typeof messages.probe>;
+export type SettingsQuery = v.InferOutput<typeof messages.settingsQuery>;
 export type SettingsAnswer = v.InferOutput<typeof messages.settingsAnswer>;
-export type LabelsQuestion = v.InferOutput<typeof messages.labelsQuestion>;
+export type LabelsQuery = v.InferOutput<typeof messages.labelsQuery>;
 export type LabelsAnswer = v.InferOutput<typeof messages.labelsAnswer>;
-export type FactsQuestion = v.InferOutput<typeof messages.factsQuestion>;
+export type FactsQuery = v.InferOutput<typeof messages.factsQuery>;
 export type FactsAnswer = v.InferOutput<typeof messages.factsAnswer>;
-export type AppliedQuestion = v.InferOutput<typeof messages.appliedQuestion>;
+export type AppliedQuery = v.InferOutput<typeof messages.appliedQuery>;
 export type AppliedAnswer = v.InferOutput<typeof messages.appliedAnswer>;
 type Message =
   | SurveyQuery
   | SurveyAnswer
   | FlowMessage
-  | SettingsQuestion
+  | SettingsQuery
   | SettingsAnswer
-  | LabelsQuestion
+  | LabelsQuery
   | LabelsAnswer
-  | FactsQuestion
+  | FactsQuery
   | FactsAnswer
-  | AppliedQuestion
+  | AppliedQuery
   | AppliedAnswer;
 
 export function encodeSurveyMessage(message: Message): Uint8Array {

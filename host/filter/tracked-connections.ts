@@ -144,9 +144,9 @@ export function forgetByDestination(
 
 /** Returns the number of conntrack entries in a network namespace. @throws HOST_NETLINK_REFUSED */
 export async function countConnections(netns: string): Promise<number> {
-  const question = new MessageWriter();
-  question.begin(CT_GET_STATS, NLM_F_REQUEST | NLM_F_ACK, 0);
-  const { messages, refusals } = await sockets.changes.exchange(question.end(), netns);
+  const query = new MessageWriter();
+  query.begin(CT_GET_STATS, NLM_F_REQUEST | NLM_F_ACK, 0);
+  const { messages, refusals } = await sockets.changes.exchange(query.end(), netns);
   assertAccepted("count", refusals);
   return messages[0]?.attributes.number(CTA_STATS_GLOBAL_ENTRIES) ?? 0;
 }
@@ -267,9 +267,9 @@ async function forget(
  * direction, so it would need a walk through the table for each. Many kernels also invert its comparison of IPv6 addresses.
  */
 function dumpRequest(): Buffer {
-  const question = new MessageWriter();
-  question.begin(CT_GET, NLM_F_REQUEST | NLM_F_DUMP, 0);
-  return question.end();
+  const query = new MessageWriter();
+  query.begin(CT_GET, NLM_F_REQUEST | NLM_F_DUMP, 0);
+  return query.end();
 }
 
 async function send<Item>(

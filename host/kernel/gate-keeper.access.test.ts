@@ -10,7 +10,7 @@ const facts = {
   meanwhile: "nothing" as "nothing" | "failure" | "missing protection" | "flush" | "new port",
   /** The bridge on which a packet waits for its neighbour's MAC, and has begun a connection. */
   bridge: "weave",
-  isJudged: true,
+  isFiltered: true,
 };
 
 const program = `
@@ -26,11 +26,11 @@ const program = `
   const state = async () => ((await hasRules("bridge", "input")) ? "open" : "shut");
   const flush = () => sh("nft 'add table bridge weave_gate; delete table bridge weave_gate'");
 
-  async function play({ before, meanwhile, isJudged }) {
+  async function play({ before, meanwhile, isFiltered }) {
     const protections = new Protections();
     const [keeper, steps] = [new GateKeeper(undefined, protections), []];
     if (before === "open") await new GateKeeper(undefined, protections).open();
-    if (before.startsWith("kept")) await keeper.reconcile({ restore: async () => {}, judged: () => () => false });
+    if (before.startsWith("kept")) await keeper.reconcile({ restore: async () => {}, filtered: () => () => false });
     await new Promise((sent) => createSocket("udp4").unref().send("", 9, "10.32.0.5", sent));
     if (before === "kept") flush();
     const restore = async () => {
@@ -41,11 +41,11 @@ const program = `
       if (meanwhile === "missing protection") protections.record("the test's rules", "refused");
       if (isFirst && meanwhile === "flush") flush();
     };
-    const judged = () => {
+    const filtered = () => {
       if (sh("nft list ruleset bridge").includes("chain input")) steps.push("judged while open");
-      return () => isJudged;
+      return () => isFiltered;
     };
-    await keeper.reconcile({ restore, judged }).catch(() => steps.push("error"));
+    await keeper.reconcile({ restore, filtered }).catch(() => steps.push("error"));
     // It lists the connections, and deletes none.
     await forgetByDestination(({ port }) => void (port === 9 && steps.push("connection")));
     if (sh("ip neighbour show nud incomplete") !== "") steps.push("waiting packet");
@@ -86,5 +86,5 @@ testVariants("the gate opens last", outcomeOf, facts, `${restored}, open`, [
   ["bridge", "weavenet0007", `${restored}, open`],
   ["bridge", "docker_gwbridge", `${restored}, open`],
   ["bridge", "br0", `${restored}, waiting packet, open`],
-  ["isJudged", false, `${restored}, connection, open`],
+  ["isFiltered", false, `${restored}, connection, open`],
 ]);

@@ -35,7 +35,7 @@ export interface GateDeps {
   /** Resolves when all other rules are in force. */
   readonly restore: () => Promise<void>;
   /** Returns a predicate that tells whether weave's rules filter the connections of an address. */
-  readonly judged: () => (address: string) => boolean;
+  readonly filtered: () => (address: string) => boolean;
 }
 
 const protection = "the rules that open its ports";
@@ -43,7 +43,7 @@ const protection = "the rules that open its ports";
  * The conntrack label (one of 128) of connections that passed the rules. The number is high to avoid conflicts, because
  * administrators number their labels from 0.
  */
-const judgedLabel = 103;
+const filteredLabel = 103;
 /**
  * The set of ports whose names weave did not choose: LAN ports, and the ports of weave's containers on Docker's bridge.
  * It declares a size, because that makes lookups faster. The size is ample, as a bridge has at most 1,023 ports.
@@ -55,12 +55,12 @@ function gateChain(hook: keyof typeof separateStages.gate, rules: readonly Rule[
 }
 
 /**
- * Returns the table that sets `judgedLabel` on connections that passed the rules. A connection that began while no rule
+ * Returns the table that sets `filteredLabel` on connections that passed the rules. A connection that began while no rule
  * used labels has no space for a label, and never gets one. The table also sets `acceptedMark` again: br_netfilter runs
  * the IP hook `postrouting` after the bridge's hooks, and other programs' rules there may overwrite the mark.
  */
 function labelling(hasLabels: boolean): TableSpec {
-  const label = hasLabels ? [labelConnection(judgedLabel)] : [];
+  const label = hasLabels ? [labelConnection(filteredLabel)] : [];
   const isElsewhere = [overlayBridge, `${separateBridgePrefix}*`, egressBridge].map((bridge) =>
     match("oifname", "!=", bridge),
   );
@@ -152,8 +152,8 @@ export class GateKeeper {
   }
 
   /** Deletes the conntrack entries, and the packets queued for neighbour resolution, from the time without rules. */
-  async #forgetGap({ judged }: GateDeps): Promise<void> {
-    this.problem = await forgetUnlabelled(judgedLabel, judged()).then(() => undefined, messageOf);
+  async #forgetGap({ filtered }: GateDeps): Promise<void> {
+    this.problem = await forgetUnlabelled(filteredLabel, filtered()).then(() => undefined, messageOf);
     const links = [...(await linkSummaries()).values()];
     const bridges = links.filter((link) => link.name === egressBridge || networkOfBridge(link.name) !== undefined);
     await dropWaitingPackets((index) => bridges.some((link) => link.index === index));

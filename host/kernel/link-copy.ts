@@ -4,7 +4,7 @@
  * container that comes or goes.
  */
 
-import { IFLA, ifinfomsgBytes, type LinkSummary, linkQuestion, RTM, summaryOf } from "../netlink/link-message.ts";
+import { IFLA, ifinfomsgBytes, type LinkSummary, linkQuery, RTM, summaryOf } from "../netlink/link-message.ts";
 import type { NetlinkMessage } from "../netlink/message.ts";
 import { AF_BRIDGE, attributesOf, dump } from "../netlink/rtnetlink.ts";
 import { mapInSlices } from "../slices.ts";
@@ -26,7 +26,7 @@ export const anyInterfaceChange: readonly InterfaceChange[] = ["interfaces", "de
 
 /** Reads all links from the kernel, by interface index. @throws HOST_NETLINK_REFUSED */
 export async function dumpLinks(netns?: string): Promise<Map<number, LinkSummary>> {
-  const links = await mapInSlices(await dump(linkQuestion(), netns), summaryOf);
+  const links = await mapInSlices(await dump(linkQuery(), netns), summaryOf);
   return new Map(links.map((link) => [link.index, link]));
 }
 

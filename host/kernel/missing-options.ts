@@ -16,7 +16,7 @@ import { Transaction } from "../nftables/transaction.ts";
 import { allOptions, type KernelOption, kernelOptions, type OptionId } from "./options.ts";
 
 /** Tests for a kernel option. If the option is missing, it returns false or throws an errno from `unsupported`. */
-type Question = () => unknown;
+type Query = () => unknown;
 
 /** Objects for an nftables table. The kernel refuses them if it lacks the option. */
 interface Sample {
@@ -37,7 +37,7 @@ const rule = (statement: rules.Statement, family: TableFamily = "inet") =>
  */
 const link = (kind: string) => () => addLink("weave-sample", { kind, mac: "01:00:00:00:00:00" });
 
-const probes: Readonly<Record<OptionId, Question | Sample>> = {
+const probes: Readonly<Record<OptionId, Query | Sample>> = {
   // A missing /dev/net/tun does not count here, because preflight.ts reports it.
   tun: () => !existsSync("/dev/net/tun") || closeSync(openSync("/dev/net/tun", "r+")),
   veth: link("veth"),
@@ -129,9 +129,9 @@ function accepts(family: TableFamily, samples: readonly Sample[]): Promise<boole
   return passes(() => check(to));
 }
 
-async function passes(question: Question): Promise<boolean> {
+async function passes(query: Query): Promise<boolean> {
   try {
-    return (await question()) !== false;
+    return (await query()) !== false;
   } catch (error) {
     const errno = error instanceof WeaveError ? error.facts["errno"] : (error as NodeJS.ErrnoException).code;
     return !unsupported.includes(String(errno));

@@ -17,7 +17,7 @@ export interface KernelPlatform {
     owner: string,
     netns: string | undefined,
     sysctls: KeptSysctls,
-  ): Pick<Routing, "want" | "doubt" | "write">;
+  ): Pick<Routing, "want" | "invalidate" | "write">;
   createGateKeeper(netns: string | undefined, protections: Protections): Pick<GateKeeper, keyof GateKeeper>;
   readonly sysctlRestorer: typeof sysctlRestorer;
   readonly watchKernel: typeof watchKernel;

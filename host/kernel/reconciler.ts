@@ -108,7 +108,7 @@ export class Reconciler implements Kernel, Activity {
    * Opens the gate (gate.ts), and opens it again after each flush of the nftables ruleset. Call it when all owners have
    * declared their state. It never throws: a failure is retried.
    */
-  async keepGate({ restore, judged }: GateDeps): Promise<void> {
+  async keepGate({ restore, filtered }: GateDeps): Promise<void> {
     const restoreAll = async () => {
       await this.#restore?.();
       await restore();
@@ -116,7 +116,7 @@ export class Reconciler implements Kernel, Activity {
     let isOpen = false;
     const reconcile = coalesced(async () => {
       isOpen = false;
-      await this.gate.reconcile({ restore: restoreAll, judged });
+      await this.gate.reconcile({ restore: restoreAll, filtered });
       isOpen = true;
     });
     this.#reopen = async () => (isOpen ? undefined : reconcile());
@@ -167,7 +167,7 @@ export class Reconciler implements Kernel, Activity {
     // Check the routing state of all owners. When an address is removed, the kernel also removes the other addresses of
     // its subnet. When a device's last address is removed, it removes all routes through the device.
     for (const [otherName, otherOwner] of this.#owners)
-      if (!this.#isClosed && otherOwner.routing.doubt({ devices: false, routes: true }))
+      if (!this.#isClosed && otherOwner.routing.invalidate({ devices: false, routes: true }))
         await this.#reconcile(otherName, otherOwner).catch(() => ignoreError("kernel-state-is-retried"));
   }
 
@@ -239,7 +239,7 @@ export class Reconciler implements Kernel, Activity {
   /** Writes the declared state that `changed` may have damaged. Never throws: a failure is reported, and retried. */
   async restore(changed: KernelChanges): Promise<void> {
     for (const [name, owner] of this.#owners) {
-      if (this.#isClosed || !owner.doubt(changed)) continue;
+      if (this.#isClosed || !owner.invalidate(changed)) continue;
       const { changes } = owner;
       const restored = () => {
         if (owner.changes > changes) this.#report(event("warn", "kernel-restored", { owner: name }));
@@ -296,7 +296,7 @@ class Owner {
   readonly #wanted = new Map<string, TableSpec>();
   /** The tables whose contents in the kernel are known. */
   readonly #written = new Map<string, TableSpec>();
-  readonly #doubted = new Set<string>();
+  readonly #invalidated = new Set<string>();
 
   constructor({ tables, protections }: Reconciler, routing: Owner["routing"]) {
     this.#tables = tables;
@@ -315,16 +315,16 @@ class Owner {
   }
 
   /** Marks the state that `changed` may have damaged. Returns true if the owner's state must be written again. */
-  doubt(changed: KernelChanges): boolean {
+  invalidate(changed: KernelChanges): boolean {
     for (const [id, { name, chains }] of this.#wanted)
-      if (chains.length > 0 && changed.table(name)) this.#doubted.add(id);
-    return this.routing.doubt(changed) || this.#doubted.size > 0;
+      if (chains.length > 0 && changed.table(name)) this.#invalidated.add(id);
+    return this.routing.invalidate(changed) || this.#invalidated.size > 0;
   }
 
   async #write(): Promise<void> {
-    if (this.#doubted.size > 0) this.changes++;
-    for (const id of this.#doubted) this.#written.delete(id);
-    this.#doubted.clear();
+    if (this.#invalidated.size > 0) this.changes++;
+    for (const id of this.#invalidated) this.#written.delete(id);
+    this.#invalidated.clear();
     // The rules in the tables protect the routes, so tables are added before routes, and removed after them.
     const tables = [...this.#wanted];
     const failure =

@@ -66,7 +66,7 @@ export class Routing {
    * Schedules a new comparison with the kernel after a change of devices or routes, and returns whether it did. A link
    * loses routes and neighbour entries without a notification when its MAC or state changes, or its last address goes.
    */
-  doubt({ devices, routes }: Pick<KernelChanges, "devices" | "routes">): boolean {
+  invalidate({ devices, routes }: Pick<KernelChanges, "devices" | "routes">): boolean {
     if (this.#text === "{}" || !(devices || routes)) return false;
     this.#macEntries = new Set();
     this.#isDue = true;
@@ -138,7 +138,7 @@ export class Routing {
       [...entries].flatMap(([text, entry]) => (known.has(text) ? [] : entry)),
       this.#netns,
     );
-    // Remember the written entries, unless `doubt` has reset the cache in the meantime.
+    // Remember the written entries, unless `invalidate` has reset the cache in the meantime.
     if (this.#macEntries === known) this.#macEntries = new Set(entries.keys());
   }
 

@@ -52,7 +52,7 @@ export function summaryOf(message: NetlinkMessage): LinkSummary {
 }
 
 /** Builds an RTM_GETLINK request. `selection` adds attributes by which the kernel filters the links. */
-export function linkQuestion(selection?: (to: MessageWriter) => void): RtnetlinkRequest {
+export function linkQuery(selection?: (to: MessageWriter) => void): RtnetlinkRequest {
   return {
     what: "read the interfaces",
     type: RTM.GETLINK,

@@ -5,16 +5,7 @@ import { loadAddon } from "../addon.ts";
 import { hostError } from "../error.ts";
 import { linkSummaries } from "../kernel/watch.ts";
 import { mapInSlices } from "../slices.ts";
-import {
-  IFF,
-  IFLA,
-  IFLA_INFO,
-  ifinfomsgBytes,
-  type LinkSummary,
-  linkQuestion,
-  RTM,
-  summaryOf,
-} from "./link-message.ts";
+import { IFF, IFLA, IFLA_INFO, ifinfomsgBytes, type LinkSummary, linkQuery, RTM, summaryOf } from "./link-message.ts";
 import { type LinkOptions, type PortOptions, readOptions, writeOptions } from "./link-options.ts";
 import type { MessageWriter, NetlinkMessage } from "./message.ts";
 import {
@@ -112,7 +103,7 @@ export async function getLinkOfKind(
 /** All links, or those of one kind. @throws HOST_NETLINK_REFUSED */
 export async function listLinks(kind?: string, netns?: string): Promise<readonly Link[]> {
   const ofKind = (to: MessageWriter) => kind && to.nest(IFLA.LINKINFO, () => to.text(IFLA_INFO.KIND, kind));
-  const links = await linksIn(await dump(linkQuestion(ofKind), netns), netns);
+  const links = await linksIn(await dump(linkQuery(ofKind), netns), netns);
   // Filter again, because the kernel ignores the filter if the kind's module is not loaded.
   return links.filter((link) => link.kind === (kind ?? link.kind));
 }
@@ -245,7 +236,7 @@ function linkNamed(name = ""): Uint8Array {
 
 async function findMessage(name: string, netns: string | undefined): Promise<NetlinkMessage | undefined> {
   if (Buffer.byteLength(name) > nameBytesMax) return undefined;
-  const named = linkQuestion((to) => to.text(IFLA.IFNAME, name));
+  const named = linkQuery((to) => to.text(IFLA.IFNAME, name));
   return get(named, netns);
 }
 

@@ -113,13 +113,13 @@ export async function resolveNeighbours(device: string, addresses: readonly stri
  * @throws HOST_NETLINK_REFUSED
  */
 export async function dropWaitingPackets(isMeant: (deviceIndex: number) => boolean, netns?: string): Promise<void> {
-  const question: RtnetlinkRequest = {
+  const query: RtnetlinkRequest = {
     what: "list neighbours",
     type: RTM.GETNEIGH,
     header: struct(ndmsgBytes, []),
     isWanted: ({ body }) => body.readUInt16LE(8) === NUD.INCOMPLETE && isMeant(body.readUInt32LE(4)),
   };
-  const waiting = await dump(question, netns);
+  const waiting = await dump(query, netns);
   await send(
     waiting.map((message) => buildDeletion(message, "a neighbour")),
     netns,

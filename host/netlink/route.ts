@@ -104,7 +104,7 @@ export async function listRoutes(
   readLinks?: LinkReader,
 ): Promise<readonly ListedRoute[]> {
   const wanted = family === "IPv4" ? AF_INET : AF_INET6;
-  const question: RtnetlinkRequest = {
+  const query: RtnetlinkRequest = {
     what: "list routes",
     type: RTM.GETROUTE,
     header: struct(rtmsgBytes, [wanted, 0, 0, 0, 0, protocol]),
@@ -117,7 +117,7 @@ export async function listRoutes(
     // A kernel without IPv6 answers with the routes of all families.
     isWanted: ({ body }) => body[0] === wanted && (prefixLength === undefined || body[1] === prefixLength),
   };
-  return routesIn(await dump(question, netns), netns, readLinks);
+  return routesIn(await dump(query, netns), netns, readLinks);
 }
 
 /** The route that a packet to this address would take; undefined if there is none. @throws HOST_NETLINK_REFUSED */
@@ -138,7 +138,7 @@ export async function lookUpRoute(
   const { family, bytes, length } = encodeIp(packet.to);
   const indexOf = await indexesOf([inputDevice], netns);
   const flags = family === AF_INET ? RTM_F_LOOKUP_TABLE : 0;
-  const question: RtnetlinkRequest = {
+  const query: RtnetlinkRequest = {
     what: `find the route to ${packet.to}`,
     type: RTM.GETROUTE,
     header: struct(rtmsgBytes, [family, length, from === undefined ? 0 : length], { 8: flags }),
@@ -151,7 +151,7 @@ export async function lookUpRoute(
     // no IPv6; the source address is refused; or the input device does not exist.
     tolerated: ["ENETUNREACH", "EHOSTUNREACH", "EACCES", "EINVAL", "ENOTSUP", "EXDEV", "ENODEV"],
   };
-  const message = await get(question, netns);
+  const message = await get(query, netns);
   return message && (await routesIn([message], netns))[0];
 }
 

@@ -46,7 +46,7 @@ export interface RtnetlinkRequest {
 
 /** Changes and dumps use separate sockets, so that a long dump cannot delay a change. */
 const changes = new NetlinkSocket(NETLINK_ROUTE);
-const questions = new NetlinkSocket(NETLINK_ROUTE);
+const queries = new NetlinkSocket(NETLINK_ROUTE);
 
 /**
  * Sends the requests in order. A request that fails does not stop the later requests.
@@ -67,22 +67,22 @@ export async function send(requests: readonly RtnetlinkRequest[], netns?: string
  * Lists all objects that the request selects. Empty if it fails with a tolerated errno.
  * @throws HOST_NETLINK_REFUSED
  */
-export function dump(question: RtnetlinkRequest, netns?: string): Promise<readonly NetlinkMessage[]> {
-  return ask(question, NLM_F_DUMP, netns);
+export function dump(query: RtnetlinkRequest, netns?: string): Promise<readonly NetlinkMessage[]> {
+  return ask(query, NLM_F_DUMP, netns);
 }
 
 /** Reads a single object. Undefined if the request fails with a tolerated errno. @throws HOST_NETLINK_REFUSED */
-export async function get(question: RtnetlinkRequest, netns?: string): Promise<NetlinkMessage | undefined> {
-  return (await ask(question, NLM_F_ACK, netns))[0];
+export async function get(query: RtnetlinkRequest, netns?: string): Promise<NetlinkMessage | undefined> {
+  return (await ask(query, NLM_F_ACK, netns))[0];
 }
 
 async function ask(
-  question: RtnetlinkRequest,
+  query: RtnetlinkRequest,
   flags: number,
   netns: string | undefined,
 ): Promise<readonly NetlinkMessage[]> {
-  const { messages, refusals } = await questions.list(encode([question], flags), netns, question.isWanted);
-  const error = refusals[0] && errorOf(question, refusals[0]);
+  const { messages, refusals } = await queries.list(encode([query], flags), netns, query.isWanted);
+  const error = refusals[0] && errorOf(query, refusals[0]);
   if (error !== undefined) throw error;
   return messages;
 }

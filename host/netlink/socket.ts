@@ -82,8 +82,8 @@ export class NetlinkSocket {
    * an entry may be visited twice. In the process's own namespace, `visit` must not wait for this socket.
    * @throws HOST_NAMESPACE_INVALID, and what `visit` throws
    */
-  async scan(question: Buffer, visit: Visitor<NetlinkMessage>, scope: Scope = {}): Promise<readonly NetlinkRefusal[]> {
-    return (await this.#dump(question, visit, scope, partBytes.scan)).refusals;
+  async scan(query: Buffer, visit: Visitor<NetlinkMessage>, scope: Scope = {}): Promise<readonly NetlinkRefusal[]> {
+    return (await this.#dump(query, visit, scope, partBytes.scan)).refusals;
   }
 
   /**
@@ -92,21 +92,21 @@ export class NetlinkSocket {
    * @throws HOST_NAMESPACE_INVALID
    */
   async list(
-    question: Buffer,
+    query: Buffer,
     netns?: string,
     isWanted: (message: NetlinkMessage) => boolean = () => true,
   ): Promise<NetlinkReply> {
     for (let tries = 0; tries < triesMax; tries++) {
       const messages: NetlinkMessage[] = [];
       const keep: Visitor<NetlinkMessage> = (slice) => pushAll(messages, slice.filter(isWanted));
-      const { refusals, isInterrupted } = await this.#dump(question, keep, { netns }, partBytes.list);
+      const { refusals, isInterrupted } = await this.#dump(query, keep, { netns }, partBytes.list);
       if (!isInterrupted) return { messages, refusals };
     }
     return answerOf(EAGAIN);
   }
 
   /** In the result, `isInterrupted` says that the objects changed during the dump (NLM_F_DUMP_INTR). */
-  #dump(question: Buffer, visit: Visitor<NetlinkMessage>, { netns = "", wanted }: Scope, enoughBytes: number) {
+  #dump(query: Buffer, visit: Visitor<NetlinkMessage>, { netns = "", wanted }: Scope, enoughBytes: number) {
     return this.#use(netns, async (descriptor) => {
       if (descriptor < 0) return { refusals: answerOf(-descriptor).refusals, isInterrupted: false };
       const refusals: NetlinkRefusal[] = [];
@@ -119,7 +119,7 @@ export class NetlinkSocket {
         return visit(slice.filter(isData));
       };
       try {
-        for (let request = question; !hasEnded; request = Buffer.alloc(0)) {
+        for (let request = query; !hasEnded; request = Buffer.alloc(0)) {
           const part = await loadAddon().askNetlink(descriptor, request, false, wanted, enoughBytes);
           if (typeof part === "number") return { refusals: answerOf(part).refusals, isInterrupted };
           await forEachSlice(messagesIn(part), take);

@@ -26,7 +26,7 @@ const unsupported = [notFound, notSupported, 97];
 
 /** Commits and dumps use separate sockets, so that a long dump cannot delay a commit. */
 const changes = new NetlinkSocket(NETLINK_NETFILTER, true);
-const questions = new NetlinkSocket(NETLINK_NETFILTER);
+const queries = new NetlinkSocket(NETLINK_NETFILTER);
 
 /**
  * Commits a transaction, and resolves when its changes are in force.
@@ -117,17 +117,17 @@ export interface ListingQuery {
  * @throws HOST_NFTABLES_REFUSED
  */
 export async function queryListing(
-  question: ListingQuery,
+  query: ListingQuery,
   netns?: string,
 ): Promise<readonly NetlinkMessage[] | undefined> {
-  const { type, family, attributes, isOne = false } = question;
+  const { type, family, attributes, isOne = false } = query;
   const writer = new MessageWriter();
   writer.begin((subsystem << 8) | type, NLM_F_REQUEST | (isOne ? NLM_F_ACK : NLM_F_DUMP), family);
   attributes?.(writer);
   const {
     messages,
     refusals: [first],
-  } = await questions.list(writer.end(), netns);
+  } = await queries.list(writer.end(), netns);
   if (first === undefined) return messages;
   if (first.errno === notFound) return undefined;
   throw refusal(first.errno, "cannot list nftables");

@@ -86,15 +86,15 @@ export interface ListedElement {
 
 /** Whether a table exists. It ignores `table.section`; to test for a section, use `hasChain` with one of its chains. */
 export async function hasTable(table: Table, netns?: string): Promise<boolean> {
-  const question = { type: get.table, family: familyNumbers[table.family], isOne: true };
+  const query = { type: get.table, family: familyNumbers[table.family], isOne: true };
   return (
-    (await queryListing({ ...question, attributes: (to) => to.text(tableAttribute, table.name) }, netns)) !== undefined
+    (await queryListing({ ...query, attributes: (to) => to.text(tableAttribute, table.name) }, netns)) !== undefined
   );
 }
 
 export async function hasChain(table: Table, name: string, netns?: string): Promise<boolean> {
-  const question = inTable(get.chain, table, (to) => to.text(nfta.chain.name, fullNameIn(table, name)));
-  return (await queryListing({ ...question, isOne: true }, netns)) !== undefined;
+  const query = inTable(get.chain, table, (to) => to.text(nfta.chain.name, fullNameIn(table, name)));
+  return (await queryListing({ ...query, isOne: true }, netns)) !== undefined;
 }
 
 export async function listTables(netns?: string): Promise<readonly Table[]> {
@@ -184,11 +184,11 @@ export async function listCounters(table: Table, netns?: string): Promise<Readon
 
 /** Reads one named counter, without a dump of the others. Returns undefined if there is no such table or counter. */
 export async function readCounter(table: Table, name: string, netns?: string): Promise<Counts | undefined> {
-  const question = inTable(get.object, table, (to) => {
+  const query = inTable(get.object, table, (to) => {
     to.text(nfta.obj.name, fullNameIn(table, name));
     to.u32(nfta.obj.type, counterObject);
   });
-  const [message] = (await queryListing({ ...question, isOne: true }, netns)) ?? [];
+  const [message] = (await queryListing({ ...query, isOne: true }, netns)) ?? [];
   return message && countsIn(message.attributes.nested(nfta.obj.data));
 }
 

@@ -355,7 +355,7 @@ export class Transaction {
       });
     to.u32(nfta.set.id, id);
     if (timeoutMs !== undefined) to.u64(nfta.set.timeout, timeoutMs);
-    to.bytes(nfta.set.userdata, remarksOf(keys, data));
+    to.bytes(nfta.set.userdata, setUserData(keys, data));
     if (hasCounters === true)
       to.nest(nfta.set.expr, () => writeExpression(to, compileWithoutRegister(counter, String)));
   }
@@ -436,7 +436,7 @@ function boundsTogether(parts: readonly TypeName[], key: Element["key"], isInter
  * the data (type 1), each as type, length and value. The key expression that nft 1.1 also stores is left out, because
  * nft 1.0.6 crashes on it.
  */
-function remarksOf([key]: readonly TypeName[], data: NamedSet["data"]): Uint8Array {
+function setUserData([key]: readonly TypeName[], data: NamedSet["data"]): Uint8Array {
   const byteOrderOf = (of: TypeName | "verdict" | undefined) => {
     if (of === undefined || of === "verdict") return 0;
     return types[of].order === "big" ? 2 : 1;

@@ -11,16 +11,12 @@ async function connect(host: ScratchNamespace, other: ScratchNamespace): Promise
   }
 }
 
-const program = (probes: readonly PacketProbe[], patienceMs: number) =>
+const program = (probes: readonly PacketProbe[], timeoutMs: number) =>
   `const { sendProbes } = await import("${new URL("probe.ts", import.meta.url).href}");
-   console.log(JSON.stringify(await sendProbes(${JSON.stringify(probes)}, ${patienceMs})));`;
+   console.log(JSON.stringify(await sendProbes(${JSON.stringify(probes)}, ${timeoutMs})));`;
 
-async function send(
-  host: ScratchNamespace,
-  probes: readonly PacketProbe[],
-  patienceMs: number,
-): Promise<ProbeResult[]> {
-  const { stdout, stderr } = await host.run(process.execPath, "-e", program(probes, patienceMs));
+async function send(host: ScratchNamespace, probes: readonly PacketProbe[], timeoutMs: number): Promise<ProbeResult[]> {
+  const { stdout, stderr } = await host.run(process.execPath, "-e", program(probes, timeoutMs));
   expect(stderr).toBe("");
   return JSON.parse(stdout);
 }

@@ -92,13 +92,13 @@ const abandonedAfterMs = 60_000;
 const pollMs = 10;
 
 /**
- * Sends the probes in order, and returns each with its result. It waits the full `patienceMs` only if a packet is lost
+ * Sends the probes in order, and returns each with its result. It waits the full `timeoutMs` only if a packet is lost
  * or unanswered. It requires root.
  * @throws HOST_REQUIREMENT_MISSING, HOST_NFTABLES_REFUSED
  */
 export async function sendProbes<Given extends PacketProbe>(
   probes: readonly Given[],
-  patienceMs: Millis = 1_000,
+  timeoutMs: Millis = 1_000,
 ): Promise<readonly (Given & ProbeResult)[]> {
   if (probes.length === 0) return [];
   const start = randomInt(sourcePorts.count);
@@ -120,7 +120,7 @@ export async function sendProbes<Given extends PacketProbe>(
     }
     collect();
   }
-  for (const deadline = performance.now() + patienceMs; ; await sleep(pollMs)) {
+  for (const deadline = performance.now() + timeoutMs; ; await sleep(pollMs)) {
     collect();
     const results = flights.map((flight) => ({ ...flight.probe, ...resultOf(flight, table) }));
     if (results.every(isFinal) || performance.now() > deadline) return results;

@@ -183,8 +183,8 @@ async function versionsOfAll(executables: readonly string[]): Promise<readonly s
 
 async function versionsOf(plugin: string): Promise<readonly string[]> {
   if (!existsSync(plugin)) return forAll;
-  const question = { environment: { CNI_COMMAND: "VERSION" }, input: '{"cniVersion":"0.4.0"}' };
-  const { stdout } = await run(plugin, [], question);
+  const query = { environment: { CNI_COMMAND: "VERSION" }, input: '{"cniVersion":"0.4.0"}' };
+  const { stdout } = await run(plugin, [], query);
   return (JSON.parse(stdout) as { readonly supportedVersions?: readonly string[] }).supportedVersions ?? [];
 }
 

@@ -122,12 +122,12 @@ async function dockerContainer(text: string): Promise<readonly Candidate[]> {
 /** Returns the path of containerd's socket, determined in the same way as `ctr` does. */
 const containerdSocket = () => process.env["CONTAINERD_ADDRESS"] ?? "/run/containerd/containerd.sock";
 /** Arguments that keep `ctr` from waiting long if containerd is not running. */
-const ctrPatience = ["--connect-timeout", "2s"];
+const ctrTimeoutFlags = ["--connect-timeout", "2s"];
 
 /** Finds the containerd containers that match `text`, in containerd's own namespaces (`k8s.io`, `default`, etc.). */
 async function containerdTask(text: string): Promise<readonly Candidate[]> {
   if (!isRuntimeName(text) || !isOnPath("ctr") || !existsSync(containerdSocket())) return [];
-  const listed = await run("ctr", [...ctrPatience, "namespaces", "ls", "-q"], { acceptStatus: [0, 1] });
+  const listed = await run("ctr", [...ctrTimeoutFlags, "namespaces", "ls", "-q"], { acceptStatus: [0, 1] });
   const namespaces = listed.stdout.split("\n").filter((line) => line !== "" && line !== "moby");
   const found = await Promise.all(namespaces.map((namespace) => containerdTasksIn(namespace, text)));
   return found.flat();

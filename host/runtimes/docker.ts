@@ -20,7 +20,7 @@ export interface DockerAnswer {
   readonly text: string;
 }
 
-export interface DockerQuestion {
+export interface DockerQuery {
   readonly method?: "GET" | "POST" | "DELETE";
   /** The request body, which is sent as JSON. */
   readonly body?: object;
@@ -28,8 +28,8 @@ export interface DockerQuestion {
 }
 
 /** Sends a request to Docker's API. Returns undefined if this host has no Docker, or Docker does not answer in time. */
-export async function askDocker(path: string, question: DockerQuestion = {}): Promise<DockerAnswer | undefined> {
-  const { method = "GET", body, timeoutMs: timeout = 5_000 } = question;
+export async function askDocker(path: string, query: DockerQuery = {}): Promise<DockerAnswer | undefined> {
+  const { method = "GET", body, timeoutMs: timeout = 5_000 } = query;
   const headers = body === undefined ? {} : { "content-type": "application/json" };
   const response = await open({ path, method, headers, timeout }, body);
   const text =

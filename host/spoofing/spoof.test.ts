@@ -179,8 +179,8 @@ test("a container does not keep another one from taking its address", async () =
   await attach(a, host, 1);
   await attach(b, host, 2);
   await b.run("nft", "add table netdev t; add chain netdev t in { type filter hook ingress device ethwe priority 0; }");
-  for (const question of ["arp operation request", "icmpv6 type nd-neighbor-solicit"])
-    await b.run("nft", `add rule netdev t in ${question} counter`);
+  for (const query of ["arp operation request", "icmpv6 type nd-neighbor-solicit"])
+    await b.run("nft", `add rule netdev t in ${query} counter`);
   const arrived = async () =>
     [...(await b.run("nft", "list", "table", "netdev", "t")).stdout.matchAll(/packets (\d+)/g)].map(
       ([, count]) => count,

@@ -206,7 +206,7 @@ function egressSetUp(filtersBridges: boolean): SetUp {
   return {
     name: `egress interfaces, br_netfilter ${filtersBridges ? "on" : "off"}`,
     tables,
-    isJudged: (rule) => ownRules.some((own) => isDeepStrictEqual(own, rule)),
+    isFiltered: (rule) => ownRules.some((own) => isDeepStrictEqual(own, rule)),
     trials: egressTrials,
     open: () => packetBench(layoutWith(filtersBridges), tables),
   };

@@ -151,7 +151,7 @@ export interface SetUp {
   readonly name: string;
   readonly tables: readonly TableSpec[];
   /** Whether the trials are about this rule of the tables. Absent: about all. */
-  readonly isJudged?: (rule: Rule) => boolean;
+  readonly isFiltered?: (rule: Rule) => boolean;
   readonly trials: readonly Trial[];
   /** Returns a bench on which the tables are in force. */
   readonly open: () => Promise<PacketBench>;

@@ -11,7 +11,7 @@ export class RuleMutants {
   readonly #isNoticed = new Map<string, boolean>();
 
   /** Tries the mutants that no earlier set-up has noticed. */
-  async try({ tables, trials, open, isJudged = () => true }: SetUp): Promise<void> {
+  async try({ tables, trials, open, isFiltered = () => true }: SetUp): Promise<void> {
     await using bench = await open();
     // The mutants of one rule are noticed by trials that stand together, so each search begins where the last one ended.
     let ordered = trials;
@@ -28,7 +28,7 @@ export class RuleMutants {
           };
           await bench.host.kernel.tables.write(written, known);
         };
-        const mutants = rules.flatMap((rule, at) => (isJudged(rule) ? mutantsAt(rules, at) : []));
+        const mutants = rules.flatMap((rule, at) => (isFiltered(rule) ? mutantsAt(rules, at) : []));
         for (const mutant of mutants) {
           const name = `${chain}: ${mutant.name}`;
           if (this.#isNoticed.get(name)) continue;

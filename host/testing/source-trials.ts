@@ -594,7 +594,7 @@ export function sourceSetUp(rpFilter: number, filtersBridges: boolean): SetUp {
   return {
     name: `rp_filter ${rpFilter}, br_netfilter ${filtersBridges ? "on" : "off"}`,
     tables: spoofTables(() => [], { ours: [], foreign: [] }, undefined),
-    isJudged: isSourceRule,
+    isFiltered: isSourceRule,
     trials: allTrials(filtersBridges),
     open: () => benchWith(rpFilter, filtersBridges),
   };

@@ -444,7 +444,7 @@ const dhcpRequest: Packet = {
 export const spoofSetUps: readonly SetUp[] = [true, false].map((filtersBridges) => ({
   name: `br_netfilter ${filtersBridges ? "on" : "off"}`,
   tables: spoofTables(() => [], { ours: [], foreign: [] }, undefined),
-  isJudged: (rule) => !isSourceRule(rule),
+  isFiltered: (rule) => !isSourceRule(rule),
   trials: [
     ...senders4.flatMap(sent4Trials),
     ...senders6.flatMap(sent6Trials),

@@ -32,7 +32,7 @@ export function divide(world: World): World {
     world.step(giver, { kind: "unicast", source: node.identity.key, payload });
     world.runFor(200);
   }
-  // An admin confirms the gifts.
+  // An admin confirms the transfers.
   world.runFor(2_500);
   return world;
 }

@@ -250,13 +250,13 @@ export class World {
     const others = this.reachable(node);
     const other = others[randomBelow(this.random, Math.max(1, others.length))];
     let [requester, responder] = [node, other];
-    let question = node.ipam?.channelState.digest();
-    if (question === undefined || question.join() === other?.ipam?.channelState.digest().join()) return;
-    for (let round = 0; round < 3 && question && responder?.ipam && requester; round++) {
+    let query = node.ipam?.channelState.digest();
+    if (query === undefined || query.join() === other?.ipam?.channelState.digest().join()) return;
+    for (let round = 0; round < 3 && query && responder?.ipam && requester; round++) {
       const { channelState } = responder.ipam;
-      for (const payload of channelState.diff(question))
+      for (const payload of channelState.diff(query))
         this.#send(responder, requester, { kind: "ring", source: responder.identity.key, payload });
-      question = channelState.refine?.(question);
+      query = channelState.refine?.(query);
       [requester, responder] = [responder, requester];
     }
   }

@@ -116,8 +116,8 @@ export class Admissions {
     const hadFounder = (first ?? self.key) !== self.key;
     const waitMs = hadFounder ? silenceAfterFounderMs : silenceMs;
     // A Node without a key may have been created again, and its agent may not have reported its address ring yet.
-    const isDoubtful = hadFounder || nodes.some(({ key }) => key === undefined);
-    if (isDoubtful && now() - this.#withoutRingSince < waitMs)
+    const isUncertain = hadFounder || nodes.some(({ key }) => key === undefined);
+    if (isUncertain && now() - this.#withoutRingSince < waitMs)
       return `other hosts to report a mesh, for up to ${waitMs / 1_000} s`;
     await this.#config.setFirst(self.key);
     await router.call("POST /v1/found");

@@ -104,9 +104,9 @@ export class NodeKeeper {
       const present = nodeIpsOf(node);
       const claimed = claimedAddresses(node);
       const isNew = key !== undefined && claimed.length > 0 && !areSameItems(claimed, present);
-      const doubt = isNew ? await this.#doubt(key, claimed, byKey.get(key) ?? []) : "";
-      if (doubt !== "") warnings.push(`${name} waits for its address: ${doubt}`);
-      const change = addressChange(node, isNew && doubt === "" ? claimed : present, sites.get(name));
+      const unverifiedReason = isNew ? await this.#unverifiedReason(key, claimed, byKey.get(key) ?? []) : "";
+      if (unverifiedReason !== "") warnings.push(`${name} waits for its address: ${unverifiedReason}`);
+      const change = addressChange(node, isNew && unverifiedReason === "" ? claimed : present, sites.get(name));
       if (change) await this.#patch(node, change, change.patch.spec ? "node-initialized" : "node-addresses-set");
     }
     for (const reason of warnings)
@@ -118,7 +118,7 @@ export class NodeKeeper {
    * Verifies that the router with this key owns the addresses, because a node can write any key and any address on its
    * Node. Returns the reason for doubt, or "" if the addresses are verified.
    */
-  async #doubt(key: PeerKey, addresses: readonly string[], withKey: readonly NodeFacts[]): Promise<string> {
+  async #unverifiedReason(key: PeerKey, addresses: readonly string[], withKey: readonly NodeFacts[]): Promise<string> {
     const names = withKey.map(({ name }) => name);
     if (names.length > 1) return `the Nodes ${names.join(", ")} name the same router. Delete the false one`;
     try {

@@ -18,15 +18,15 @@ interface UninstallOptions {
   readonly report: (event: EventOutput) => void;
 }
 
-const agentsPatienceMs: Millis = 30_000;
+const agentsTimeoutMs: Millis = 30_000;
 const roundMs: Millis = 1_000;
 
 /**
- * Returns when all Nodes are marked and the agents of ready Nodes have acknowledged that, or after `agentsPatienceMs`.
+ * Returns when all Nodes are marked and the agents of ready Nodes have acknowledged that, or after `agentsTimeoutMs`.
  * @throws the errors of `ApiServer`
  */
 export async function markNodesForUninstall({ server, now, sleep, report }: UninstallOptions): Promise<void> {
-  const deadline = now() + agentsPatienceMs;
+  const deadline = now() + agentsTimeoutMs;
   for (;;) {
     const { items } = await listAll(server, { path: "/api/v1/nodes", keep: nodeFacts });
     const unmarked = items.filter(needsMark);

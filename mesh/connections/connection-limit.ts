@@ -30,10 +30,10 @@ const dropsAtOnceMax = 4;
 const dropOrder: readonly Need[] = ["none", "named", "wanted"];
 /**
  * A host with this many neighbours is well connected. It dials a further peer only after it has needed that peer for
- * `patienceMs`.
+ * `dialDelayMs`.
  */
 const connectedFrom = 3;
-const patienceMs: Millis = 1_000;
+const dialDelayMs: Millis = 1_000;
 /**
  * Each host that joins or leaves changes which peers the others need. While such changes continue, a well connected
  * host chooses its peers again only after `settleMaxMs`, or when there was no change for `calmMs`.
@@ -112,7 +112,7 @@ export class ConnectionLimit {
     }
     this.#chosenAt = now;
     this.#choice = this.#chooser.choose((peer) => maker.isUnavailable(now, peer), this.#connectedTargets());
-    maker.discover(now, this.#triedNow(), this.#patience());
+    maker.discover(now, this.#triedNow(), this.#dialDelay());
     if (this.#chooser.isSparse) this.#chooseAt = now + chooseEachMs;
     for (const [peer, connection] of this.#deps.neighbours.active) connection.sendNeed(this.#needOf(peer));
     this.#dropUnchosenLinks();
@@ -194,8 +194,8 @@ export class ConnectionLimit {
   }
 
   /** Returns how long to wait before dialling a newly needed peer. The choice changes fast while many hosts start. */
-  #patience(): Millis {
-    return this.#isWellConnected ? patienceMs : 0;
+  #dialDelay(): Millis {
+    return this.#isWellConnected ? dialDelayMs : 0;
   }
 
   #needOf(peer: PeerKey): Need {

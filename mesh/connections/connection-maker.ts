@@ -50,7 +50,7 @@ const unavailableAfterMs = 8_000;
 /** If a connection ends after it lasted this long, its end does not count as a failure for the back-off. */
 const steadyMs = 10_000;
 /** How long the peer with the higher key waits for the other one to dial. */
-const deferenceMs = 1_000;
+const higherKeyDelayMs = 1_000;
 /** The longest wait before the first dial to an unreachable peer. It leaves room for the usual patience and deference. */
 const firstDialWaitMsMax = 2_500;
 /**
@@ -222,12 +222,12 @@ export class ConnectionMaker {
     return this.#targets.delete(target);
   }
 
-  /** Sets the discovered peers to dial, which must not include this host. New peers are dialled after `patienceMs`. */
-  discover(now: Millis, peers: ReadonlySet<PeerKey>, patienceMs: Millis = 0): void {
+  /** Sets the discovered peers to dial, which must not include this host. New peers are dialled after `dialDelayMs`. */
+  discover(now: Millis, peers: ReadonlySet<PeerKey>, dialDelayMs: Millis = 0): void {
     for (const peer of this.#discovered.keys()) if (!peers.has(peer)) this.#discovered.delete(peer);
     for (const peer of peers) {
       if (this.#discovered.has(peer)) continue;
-      const added = destination(now, undefined, peer, now + patienceMs + this.#deference(peer));
+      const added = destination(now, undefined, peer, now + dialDelayMs + this.#deference(peer));
       if (this.#connected.has(peer)) added.state = "connected";
       this.#discovered.set(peer, added);
     }
@@ -292,9 +292,9 @@ export class ConnectionMaker {
     if (!resolving) return;
     // If a candidate leads through a proxy or a front (a reverse proxy), the peer's earlier addresses are not appended.
     // The status shows only the last failure, which must be that of the proxy or front.
-    const ways = endpoints.slice(0, endpointsPerTargetMax);
-    resolving.candidates = ways.some(isTunnel) ? ways : distinct([...ways, ...resolving.metAt]);
-    resolving.ownCandidates = ways.length;
+    const resolved = endpoints.slice(0, endpointsPerTargetMax);
+    resolving.candidates = resolved.some(isTunnel) ? resolved : distinct([...resolved, ...resolving.metAt]);
+    resolving.ownCandidates = resolved.length;
     resolving.nextCandidate = 0;
     if (endpoints.length === 0) {
       this.#failed(now, resolving, { code: "unreachable", message: "the name has no address", byRemote: false });
@@ -405,8 +405,8 @@ export class ConnectionMaker {
       destination,
       isLearned: !this.#isNamed(destination),
     }));
-    let free = dialsMax - this.#dialsUnderWay();
-    let unknown = this.#dialsUnderWay((destination) => this.#isUnknown(destination));
+    let free = dialsMax - this.#dialsInProgress();
+    let unknown = this.#dialsInProgress((destination) => this.#isUnknown(destination));
     let left = room;
     for (const due of [
       ...this.destinations,
@@ -569,7 +569,7 @@ export class ConnectionMaker {
     return target === undefined && peer !== undefined && !hasAnswered && !this.#known.wasLinked(peer);
   }
 
-  #dialsUnderWay(counts: (destination: DialDestination) => boolean = () => true): number {
+  #dialsInProgress(counts: (destination: DialDestination) => boolean = () => true): number {
     let count = 0;
     for (const destination of this.#dials.values()) if (destination.state === "dialing" && counts(destination)) count++;
     return count;
@@ -585,7 +585,7 @@ export class ConnectionMaker {
   #deference(peer: PeerKey): number {
     const isShortcut = this.#known.reachesWithoutConfined(peer) && this.#known.reachesWithout(peer);
     const shortcutMs = isShortcut ? allPairsWaitMs(this.#connected.size) : 0;
-    return shortcutMs + randomFraction(this.#random) * (200 + shortcutMs) + (this.#self < peer ? 0 : deferenceMs);
+    return shortcutMs + randomFraction(this.#random) * (200 + shortcutMs) + (this.#self < peer ? 0 : higherKeyDelayMs);
   }
 }
 

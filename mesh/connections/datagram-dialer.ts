@@ -24,7 +24,7 @@ const keepMs: Millis = 20_000;
 /** How long a lost TCP connection, or one from before our restart, may take to return before datagrams are used. */
 const tcpFirstMs: Millis = 2_000;
 /** The peer with the higher key waits this long, so that usually only one of the two ends opens a connection. */
-const deferenceMs: Millis = 300;
+const higherKeyDelayMs: Millis = 300;
 /** The back-off between attempts. It may grow long, because the peer opens the connection when its router is back. */
 const retry = { firstMs: 1_000, maxMs: 30_000 };
 /**
@@ -85,7 +85,7 @@ export class DatagramDialer {
 
   #openIfDue(now: Millis, peer: PeerKey): void {
     const { self, random, known } = this.#deps;
-    const waitMs = (known.wasLinkedByTcp(peer) ? tcpFirstMs : 0) + (self < peer ? 0 : deferenceMs);
+    const waitMs = (known.wasLinkedByTcp(peer) ? tcpFirstMs : 0) + (self < peer ? 0 : higherKeyDelayMs);
     const wanted = this.#wanted.get(peer) ?? { dueAt: now + waitMs, attempts: 0 };
     this.#wanted.set(peer, wanted);
     if (now < wanted.dueAt) this.#wakeAt = Math.min(this.#wakeAt, wanted.dueAt);

@@ -16,7 +16,7 @@ const batchBytes = 2_800;
 class Way {
   readonly window = new DatagramsInFlight();
   readonly #random = seededRandom(1);
-  readonly #underWay: { at: number; arrive(now: number): void }[] = [];
+  readonly #inProgress: { at: number; arrive(now: number): void }[] = [];
   #freeAt = 0;
   delivered = 0;
   /** The delay of each heartbeat, in milliseconds; infinite for a dropped one. */
@@ -25,7 +25,7 @@ class Way {
   carry(now: number, line: Line, bytes: number, arrive: (now: number) => void): void {
     this.#freeAt = Math.max(now, this.#freeAt) + bytes / (125 * line.mbits);
     const isLost = this.#random.uint32() / 2 ** 32 < (line.loss ?? 0);
-    this.#underWay.push({ at: this.#freeAt + line.roundTripMs * (isLost ? 1.5 : 0.5), arrive });
+    this.#inProgress.push({ at: this.#freeAt + line.roundTripMs * (isLost ? 1.5 : 0.5), arrive });
   }
 
   send(now: number, line: Line, back: Way, bytes: number, arrive: (now: number) => void): boolean {
@@ -41,7 +41,7 @@ class Way {
 
   /** A flood sends whatever the window admits. */
   step(now: number, line: Line, back: Way, floodBytes: number): void {
-    while ((this.#underWay[0]?.at ?? Infinity) <= now) this.#underWay.shift()!.arrive(now);
+    while ((this.#inProgress[0]?.at ?? Infinity) <= now) this.#inProgress.shift()!.arrive(now);
     if (floodBytes > 0) while (this.send(now, line, back, floodBytes, () => (this.delivered += floodBytes)));
     if (now % 100 === 0 && !this.send(now, line, back, 50, (at) => this.delays.push(at - now)))
       this.delays.push(Infinity);

@@ -125,7 +125,7 @@ interface Backoff {
  */
 const eagerForMs = 600_000;
 const eager: Backoff = { firstMs: 500, maxMs: 2_000 };
-const patient: Backoff = { firstMs: 2_000, maxMs: 30_000 };
+const slow: Backoff = { firstMs: 2_000, maxMs: 30_000 };
 const afterUserError: Backoff = { firstMs: 2_000, maxMs: 60_000 };
 /**
  * The back-off after `cloned-identity`, which means that two running hosts have the same identity. Both are then
@@ -137,7 +137,7 @@ const forUnknownPeer: Backoff = { firstMs: 500, maxMs: 60_000 };
  * The longest back-off for a peer that is reachable through other peers. The back-off grows with the time for which
  * dials have failed, because some dials will never succeed, such as those between two hosts behind NATs.
  */
-const futileMsMax = 900_000;
+const reachableBackoffMsMax = 900_000;
 export const forFullPeer: Backoff = { firstMs: 5_000, maxMs: 300_000 };
 /**
  * The back-off for a target at its connection limit. It is long because all hosts of a large mesh have the same few
@@ -165,8 +165,8 @@ export function retryDelayMs(
   if (destination.userErrors > 0) return dialBackoffMs(destination.userErrors, fraction, afterUserError);
   const waitedMs = now - destination.eagerSince;
   if (!isUnknown && waitedMs < eagerForMs) return dialBackoffMs(destination.failures, fraction, eager);
-  const { firstMs, maxMs } = isUnknown ? forUnknownPeer : patient;
-  const futileMs = isReached ? Math.min(futileMsMax, waitedMs / 3) : 0;
+  const { firstMs, maxMs } = isUnknown ? forUnknownPeer : slow;
+  const futileMs = isReached ? Math.min(reachableBackoffMsMax, waitedMs / 3) : 0;
   return dialBackoffMs(destination.failures, fraction, { firstMs, maxMs: Math.max(maxMs, futileMs) });
 }
 

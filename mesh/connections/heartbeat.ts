@@ -33,7 +33,7 @@ const silenceMsMin: Millis = 8_000;
 /** The cap on the round-trip margin of time limits. It keeps the time to notice a dead idle host below 90 s. */
 const marginMsMax: Millis = 35_000;
 /** Keepalive times are rounded to multiples of this, so that a router with many neighbours wakes once for several. */
-const beatSpacingMs: Millis = 500;
+const keepaliveSpacingMs: Millis = 500;
 
 export class Heartbeat {
   /** The number of the last ping. */
@@ -181,6 +181,10 @@ export class Heartbeat {
   #pingAt(): Millis {
     const keepaliveAt = Math.max(this.heardAt, this.#pingedAt) + this.#keepaliveMs;
     const at = Math.min(keepaliveAt, this.#pingedAt + measureEveryMs);
-    return Math.min(this.#acknowledgeAt, this.#measureAgainAt, Math.floor(at / beatSpacingMs) * beatSpacingMs);
+    return Math.min(
+      this.#acknowledgeAt,
+      this.#measureAgainAt,
+      Math.floor(at / keepaliveSpacingMs) * keepaliveSpacingMs,
+    );
   }
 }

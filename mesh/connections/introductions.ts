@@ -38,7 +38,7 @@ export function introduce(now: Millis, admission: PeerAdmission, connection: Con
  * peer's hello has arrived. While the decision is postponed, call it again when members change and at `waitsUntil`.
  * `whyRefuse` returns why the peer may not become a neighbour.
  */
-export function judge(
+export function evaluate(
   now: Millis,
   admission: PeerAdmission,
   connection: Connection,

@@ -9,7 +9,7 @@ const isFull = process.env["WEAVE_TEST_FULL"] !== undefined;
 const minutes = isFull ? 60 : 4;
 const mixesMax = isFull ? 4 : 2;
 const hostsCount = 24;
-const patienceMs = 120_000;
+const timeoutMs = 120_000;
 
 function launch(seed: number, limits: readonly number[]): { readonly world: ToyWorld; readonly hosts: ToyHost[] } {
   const world = new ToyWorld(seed);
@@ -52,6 +52,6 @@ describe("hosts with different limits of connections", () => {
         expect(reached.length).toBe(hostsCount);
       }
     },
-    patienceMs,
+    timeoutMs,
   );
 });

@@ -25,7 +25,7 @@ import {
 import { compareDuplicates, DuplicateConnections, sameLaunch } from "./duplicate-connections.ts";
 import { Fronts } from "./fronts.ts";
 import { type HandshakeLimit, HandshakeSlots } from "./handshake-limit.ts";
-import { introduce, judge } from "./introductions.ts";
+import { evaluate, introduce } from "./introductions.ts";
 import type { OwnLaunch } from "./launch-proof.ts";
 import { NeighbourBudgets } from "./neighbour-budgets.ts";
 import type { AdmissionRefusal, PeerAdmission } from "./peer-admission.ts";
@@ -292,9 +292,9 @@ export class Neighbours {
   }
 
   /** Decides again on the peers that wait for their admission. Call it when the members changed. */
-  judgeWaiting(now: Millis): void {
+  reevaluateWaiting(now: Millis): void {
     for (const connection of Array.from(this.#connections.values()))
-      if (connection.waitsUntil !== never) this.#judge(now, connection);
+      if (connection.waitsUntil !== never) this.#evaluate(now, connection);
   }
 
   /** Sends our addresses to all neighbours if they changed. */
@@ -309,7 +309,7 @@ export class Neighbours {
     if (this.#rollCall.wake(now)) for (const connection of this.#active.values()) connection.heartbeat.checkSoon(now);
     for (const connection of Array.from(this.#connections.values())) {
       connection.resumeIfDue(now);
-      if (connection.waitsUntil <= now) this.#judge(now, connection);
+      if (connection.waitsUntil <= now) this.#evaluate(now, connection);
       else if (connection.wakeAt() <= now && connection.wake(now)) {
         const peer = (connection.remote as RemoteIdentity).key;
         this.#deps.output({ kind: "neighbour-overdue", peer });
@@ -390,7 +390,7 @@ export class Neighbours {
       case "hello":
         connection.hello = message.hello;
         this.#deps.introduced(connection);
-        this.#judge(now, connection);
+        this.#evaluate(now, connection);
         return;
       case "accept":
         connection.remoteAccepted = true;
@@ -428,8 +428,8 @@ export class Neighbours {
     }
   }
 
-  #judge(now: Millis, connection: Connection): void {
-    if (!judge(now, this.#deps.admission, connection, this.#deps.whyRefuse)) return;
+  #evaluate(now: Millis, connection: Connection): void {
+    if (!evaluate(now, this.#deps.admission, connection, this.#deps.whyRefuse)) return;
     this.#finishHalfOpen(connection);
     if (connection.isTcp) this.#deps.output({ kind: "trust", connection: connection.id, trust: "authenticated" });
     this.#duplicates.authenticated(now, connection, this.#othersOf(connection));

@@ -4,7 +4,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { type ToyHost, ToyWorld } from "../testing/toy-world.ts";
 
 /** Much is simulated, and the machine may be busy. */
-const patienceMs = 120_000;
+const timeoutMs = 120_000;
 const addressOf = (i: number) => `10.0.${i >> 8}.${i & 255}`;
 
 interface Sparse {
@@ -57,7 +57,7 @@ describe("a mesh beyond its limit of connections", () => {
       expectWhole(hosts);
       expect(Math.min(...degrees(hosts))).toBeGreaterThanOrEqual(limit - 6);
     },
-    patienceMs,
+    timeoutMs,
   );
 
   it(
@@ -76,6 +76,6 @@ describe("a mesh beyond its limit of connections", () => {
       expect(host.connected.size).toBeGreaterThan(4);
       expectWhole([...hosts, ...roomy]);
     },
-    patienceMs,
+    timeoutMs,
   );
 });

@@ -10,10 +10,10 @@ import type { Millis } from "../../base/time.ts";
 export const failuresBurst = 64;
 export const failuresPerSecond = 4;
 /** The most concurrent dials to unknown peers. It is below `dialsMax`, so that known peers can always be dialled. */
-const underWayMax = 12;
+const inProgressMax = 12;
 const waitMs = 10_000;
 /** Delays are rounded up to multiples of this, so that the router wakes up less often. */
-const beatMs = 250;
+const keepaliveMs = 250;
 
 export class UnknownPeerDials {
   readonly #random: Random;
@@ -31,11 +31,11 @@ export class UnknownPeerDials {
   }
 
   /** The time at which a destination with `failures` may be dialled, or undefined if it may be dialled now. */
-  waitsUntil(now: Millis, underWay: number, failures: number): Millis | undefined {
+  waitsUntil(now: Millis, inProgress: number, failures: number): Millis | undefined {
     const from = this.#emptyAt - (failuresBurst * 1_000) / failuresPerSecond;
-    if (from <= now && underWay < underWayMax) return undefined;
+    if (from <= now && inProgress < inProgressMax) return undefined;
     if (from > now) this.delayed++;
     const spread = from > now ? randomFraction(this.#random) * waitMs * (1 + failures) : 0;
-    return Math.ceil((Math.max(now, from) + beatMs + spread) / beatMs) * beatMs;
+    return Math.ceil((Math.max(now, from) + keepaliveMs + spread) / keepaliveMs) * keepaliveMs;
   }
 }

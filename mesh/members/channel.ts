@@ -41,8 +41,8 @@ export function membersChannel(meshNow: () => MemberRecords | undefined, otherKe
       const mesh = meshNow();
       if (!mesh) return undefined;
       const message = withoutPrefix(mesh, remote);
-      const question = message && mesh.records.channelState.refine?.(message);
-      return question && concatBytes(prefixOf(mesh), question);
+      const query = message && mesh.records.channelState.refine?.(message);
+      return query && concatBytes(prefixOf(mesh), query);
     },
   };
 }

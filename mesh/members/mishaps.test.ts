@@ -22,17 +22,17 @@ function writesAfter(host: Host, payload: Uint8Array) {
 }
 
 test("no record is stored that its author may not sign, or that was changed", () => {
-  const [admin, judge, member] = withTwoAdmins();
+  const [admin, evaluate, member] = withTwoAdmins();
   const accomplice = new Host(4);
   const honest = forged(admin, about(accomplice));
   for (const payload of [
     forged(member, about(accomplice)),
     forged(admin, appointmentOf(member.key, member.name, false, 0)),
-    forged(admin, appointmentOf(judge.key, judge.name, true, 0)),
+    forged(admin, appointmentOf(evaluate.key, evaluate.name, true, 0)),
     ...Array.from(honest, (byte, at) => honest.with(at, byte ^ 1)),
   ])
-    expect(writesAfter(judge, payload)).toEqual([]);
-  expect(writesAfter(judge, honest)).not.toEqual([]);
+    expect(writesAfter(evaluate, payload)).toEqual([]);
+  expect(writesAfter(evaluate, honest)).not.toEqual([]);
 });
 
 test.each([1, unixMs + 1_000, versionMax])(

@@ -13,7 +13,7 @@ const yieldsForMs: Millis = 60_000;
  * Of hosts with the same name, the first that was admitted waits this long for the others to rename themselves, and
  * then renames itself. The others may never do so, if this host only seems to be first because its clock is behind.
  */
-const patienceMs: Millis = 5_000;
+const timeoutMs: Millis = 5_000;
 
 export class NameClaim {
   readonly #self: PeerKey;
@@ -43,7 +43,7 @@ export class NameClaim {
       .filter((peer) => nameOf(peer) === nameOf(this.#self))
       .toSorted((a, b) => admittedAt(a) - admittedAt(b) || (a < b ? -1 : 1));
     const rank = rivals.length > 1 ? rivals.indexOf(this.#self) : -1;
-    this.#yieldsAt = rank === 0 ? Math.min(this.#yieldsAt, now + patienceMs) : never;
+    this.#yieldsAt = rank === 0 ? Math.min(this.#yieldsAt, now + timeoutMs) : never;
     if (rank === -1 || (rank === 0 && now < this.#yieldsAt)) return undefined;
     this.#yieldsAt = never;
     // Skip the names that the hosts ranked before this one will take, so that many hosts with the same name all get

@@ -39,8 +39,8 @@ export function successionOf(
     const record = ejection ?? membership.standingOf(peer).proof.at(-1);
     if (!record || !isAboutHost(record.value)) continue;
     const statement = record.value.kind === "admin" ? admissionOf(record.value, seconds) : record.value;
-    const isDoubtful = (statement.ejected || statement.left) && dismissed.has(record.author) && !isDeferred(statement);
-    const grace = isDoubtful ? releaseSeconds : statement.releaseSeconds;
+    const isUncertain = (statement.ejected || statement.left) && dismissed.has(record.author) && !isDeferred(statement);
+    const grace = isUncertain ? releaseSeconds : statement.releaseSeconds;
     repeated.push({
       ...statement,
       basis: undefined,

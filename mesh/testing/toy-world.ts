@@ -210,8 +210,8 @@ export class ToyHost {
     } else if (bytes[0] === 1) {
       const { channelState } = this.mesh;
       for (const payload of channelState.diff(body)) this.#send(from, 2, payload);
-      const question = channelState.refine?.(body);
-      if (question) this.#send(from, 1, question);
+      const query = channelState.refine?.(body);
+      if (query) this.#send(from, 1, query);
     } else this.world.soon(() => this.step({ kind: "topology", source: from, payload: body.slice() }));
   }
 

@@ -166,7 +166,7 @@ describe("after TLS", () => {
   });
 
   test("a peer's last bytes arrive before its end, although they waited in the queue", async () => {
-    const { tcp, next, received } = await transport({ processorShare: { fraction: 0.05, burstMs: 0 } });
+    const { tcp, next, received } = await transport({ cpuShare: { fraction: 0.05, burstMs: 0 } });
     client(tcp.port).end("refused, because");
     await next("closed");
     expect(received()).toBe(16);
@@ -176,9 +176,9 @@ describe("after TLS", () => {
 test("strangers that have used their share delay neither a member's address nor a dial", async () => {
   const delayed: string[] = [];
   // A queue pauses for hours when it has used its burst.
-  const processorShare = { fraction: 1e-9, burstMs: 200 };
+  const cpuShare = { fraction: 1e-9, burstMs: 200 };
   const { tcp, all, next, dial } = await transport({
-    processorShare,
+    cpuShare,
     onHandshakesDelayed: (queue) => delayed.push(queue),
   });
   let count = 0;

@@ -5,14 +5,14 @@
  */
 import { cpuUsage } from "node:process";
 
-export interface ProcessorShare {
+export interface CpuShare {
   /** The long-term fraction of one processor, between 0 and 1. */
   readonly fraction: number;
   /** The processor time that steps may use without a pause, after the queue was idle. */
   readonly burstMs: number;
 }
 
-export const defaultProcessorShare: ProcessorShare = { fraction: 0.15, burstMs: 500 };
+export const defaultCpuShare: CpuShare = { fraction: 0.15, burstMs: 500 };
 
 /** The longest delay that `setTimeout` supports. Node fires a timer with a longer delay after 1 ms. */
 const timerMsMax = 2 ** 31 - 1;
@@ -27,7 +27,7 @@ export interface QueuedHandshakeStep {
 }
 
 export class HandshakeQueue {
-  readonly #share: ProcessorShare;
+  readonly #share: CpuShare;
   readonly #onExhausted: () => void;
   /** The steps that wait to run. The set is bounded: a connection has one step at most, and the mesh limits them. */
   readonly #waiting = new Set<QueuedHandshakeStep>();
@@ -37,7 +37,7 @@ export class HandshakeQueue {
   #isScheduled = false;
 
   /** `onExhausted` is called whenever the queue pauses because it has used up its share of CPU time. */
-  constructor(share: ProcessorShare, onExhausted: () => void) {
+  constructor(share: CpuShare, onExhausted: () => void) {
     this.#share = share;
     this.#onExhausted = onExhausted;
     this.#creditMs = share.burstMs;
@@ -68,13 +68,13 @@ export class HandshakeQueue {
     }
     let startMs = 0;
     setImmediate(() => {
-      startMs = processorMs();
+      startMs = cpuMs();
       this.#takeOldest()?.run();
     });
     // A second callback measures the step, because streams defer some of its work by `process.nextTick`, and Node runs
     // that work between the two callbacks.
     setImmediate(() => {
-      this.#creditMs -= processorMs() - startMs;
+      this.#creditMs -= cpuMs() - startMs;
       this.#schedule();
     });
   }
@@ -91,7 +91,7 @@ export class HandshakeQueue {
  * Returns the process's CPU time. If steps were measured in wall time, a router that was suspended during a step would
  * be charged for the suspension, and the queue would pause for long.
  */
-function processorMs(): number {
+function cpuMs(): number {
   const { user, system } = cpuUsage();
   return (user + system) / 1_000;
 }

@@ -1,7 +1,7 @@
 /** Connects the barrier to the router's core, to other hosts and to the API (docs/design/barrier.md). */
 import type { Handlers } from "../../api/routes.ts";
 import type { SqliteStore } from "../../base/store.ts";
-import type { MeshQuestions } from "../../features/enforcement/deps.ts";
+import type { MeshQueries } from "../../features/enforcement/deps.ts";
 import type { Feature, FeatureContext } from "../../features/feature.ts";
 import type { RouterCore } from "../core.ts";
 import type { Drive } from "../drive.ts";
@@ -35,7 +35,7 @@ interface Parts {
 }
 
 /** Creates the barrier's feature. It must begin last, because this host counts as pending until then. */
-export function barrierFeature(context: Context, { core, drive, store, cache }: Parts): Feature & MeshQuestions {
+export function barrierFeature(context: Context, { core, drive, store, cache }: Parts): Feature & MeshQueries {
   const { barrier } = context;
   const begun = Promise.withResolvers<void>();
   let starting: Promise<void> | undefined = begun.promise;

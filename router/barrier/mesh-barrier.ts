@@ -7,7 +7,7 @@ import type { PeerKey } from "../../base/host-id.ts";
 import type { Clock, Millis } from "../../base/time.ts";
 import type { AskOptions, HostOutcome } from "../../features/enforcement/deps.ts";
 import type { AppliedInput, AppliedOutcome, AppliedOutput, AppliedRequest } from "../../gossip/survey/survey-types.ts";
-import { recordsPerQuestionMax } from "../../gossip/survey/wire.ts";
+import { recordsPerQueryMax } from "../../gossip/survey/wire.ts";
 import type { OwnAnswers } from "./own-answers.ts";
 
 interface MeshBarrierDeps {
@@ -62,8 +62,8 @@ export class MeshBarrier {
     const roundMs = spacingMs * hosts.length;
     const wait = { deadline: clock.now() + timeoutMs, pauseMsMax: Math.max(pauseMs.max, roundMs), ...options };
     // Even without records one question is sent, which tells whether the host answers and has no failure.
-    const pages = Array.from({ length: Math.ceil(records.length / recordsPerQuestionMax) || 1 }, (_, page) =>
-      records.slice(page * recordsPerQuestionMax, (page + 1) * recordsPerQuestionMax),
+    const pages = Array.from({ length: Math.ceil(records.length / recordsPerQueryMax) || 1 }, (_, page) =>
+      records.slice(page * recordsPerQueryMax, (page + 1) * recordsPerQueryMax),
     );
     const askAll = async (host: PeerKey): Promise<HostOutcome> => {
       const askUntil = Math.max(wait.deadline, clock.now() + answerMsMax);
@@ -92,10 +92,10 @@ export class MeshBarrier {
       this.#receivers.get(output.id)?.(output.outcome);
       return;
     }
-    const { host, question } = output;
+    const { host, query } = output;
     // The core may already have records whose notices follow this output. Answer after these have been delivered.
     void Promise.resolve().then(() =>
-      this.#deps.feed({ kind: "applied", host, question, outcome: this.#deps.own.answer(host, question) }),
+      this.#deps.feed({ kind: "applied", host, query, outcome: this.#deps.own.answer(host, query) }),
     );
   }
 

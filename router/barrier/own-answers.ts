@@ -86,10 +86,10 @@ export class OwnAnswers {
   }
 
   #passNeeded(requester: PeerKey, records: readonly RecordVersionView[]): number {
-    const questions = getOrCreate(this.#passesNeeded, requester, () => new Map<string, number>());
+    const queries = getOrCreate(this.#passesNeeded, requester, () => new Map<string, number>());
     const hash = toHex(this.#deps.crypto.sha256(utf8Encode(JSON.stringify(records))));
-    const needed = questions.get(hash) ?? this.#passes.begun + 1;
-    setLatest(questions, hash, needed, rememberedMax);
+    const needed = queries.get(hash) ?? this.#passes.begun + 1;
+    setLatest(queries, hash, needed, rememberedMax);
     return needed;
   }
 

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { RecordVersionView } from "../../api/barrier.ts";
 import { derived, Revision } from "../../base/input.ts";
 import { type RestrictionKind, restrictionKinds } from "../../base/restriction-kinds.ts";
-import type { MeshQuestions } from "../../features/enforcement/deps.ts";
+import type { MeshQueries } from "../../features/enforcement/deps.ts";
 import type { FeatureContext } from "../../features/feature.ts";
 import { previousKeyOf } from "../../mesh/members/member-records.ts";
 import { restrictionKindOf } from "../core/shared-values.ts";
@@ -12,7 +12,7 @@ import type { RecordVersions } from "./record-versions.ts";
 export function trackRestrictions(
   { values, watchValues, revisions, store }: Pick<FeatureContext, "values" | "watchValues" | "revisions" | "store">,
   versions: RecordVersions,
-): MeshQuestions["restrictions"] {
+): MeshQueries["restrictions"] {
   const changes = new Revision();
   // Shared values change with every container, so keep an index of the few that restrict.
   const names = new Map<string, RestrictionKind>();
@@ -44,5 +44,5 @@ export function trackRestrictions(
     kind === "invitations"
       ? derived({ invitations }, () => recordsOf(kind))
       : derived({ changes, members: revisions.members }, () => recordsOf(kind), isDeepStrictEqual);
-  return Object.fromEntries(restrictionKinds.map((kind) => [kind, inputOf(kind)])) as MeshQuestions["restrictions"];
+  return Object.fromEntries(restrictionKinds.map((kind) => [kind, inputOf(kind)])) as MeshQueries["restrictions"];
 }

@@ -8,7 +8,7 @@ import type { RouterConfig } from "../config/config.ts";
  * The store key of the last name that this host asked for with effect: the name that it asked for at its admission, or
  * a later `--name` that matched its signed name.
  */
-const wishKey = "host/wished-name";
+const requestedNameKey = "host/wished-name";
 
 export function hostNameFeature(
   context: FeatureContext,
@@ -21,10 +21,10 @@ export function hostNameFeature(
   return {
     name: "host's name",
     begin() {
-      const stored = store.get(wishKey);
+      const stored = store.get(requestedNameKey);
       if (stored === undefined || new TextDecoder().decode(stored) !== wish) {
         isWishLate = stored !== undefined && (admitted()?.name ?? wish) !== wish;
-        if (!isWishLate) store.write([{ key: wishKey, value: utf8Encode(wish) }]);
+        if (!isWishLate) store.write([{ key: requestedNameKey, value: utf8Encode(wish) }]);
       }
     },
     warningKind: "members",

@@ -43,29 +43,29 @@ function chosen(flows: readonly MapFlowView[], limit: number): readonly MapFlowV
   // high.
   const isRefusedName = ({ protocol }: MapFlowView) => protocol === "dns";
   const { names = [], rest = [] } = Object.groupBy(outside, (flow) => (isRefusedName(flow) ? "names" : "rest"));
-  const ranked = [...inTurns(names, ({ from }) => from.name), ...rest];
+  const ranked = [...roundRobin(names, ({ from }) => from.name), ...rest];
   const { denied = [], passed = [] } = Object.groupBy(ranked, ({ verdict }) =>
     verdict === "denied" ? verdict : "passed",
   );
   const kept = selectFlows([...passed, ...denied], room);
   const others = [...inside, ...sumsOf(outside.filter((flow) => !kept.includes(flow)))].toSorted(busiestFirst);
-  return [...kept, ...selectFlows(pairsInTurns(others), limit - kept.length)].toSorted(busiestFirst);
+  return [...kept, ...selectFlows(pairsRoundRobin(others), limit - kept.length)].toSorted(busiestFirst);
 }
 
 /**
  * Orders the flows so that each pair of services has one before any pair has a second. Otherwise the flows between the
  * replicas of two busy services would take all places.
  */
-export function pairsInTurns(flows: readonly MapFlowView[]): readonly MapFlowView[] {
+export function pairsRoundRobin(flows: readonly MapFlowView[]): readonly MapFlowView[] {
   const serviceAt = ({ workload, host, name, address }: MapFlowView["from"]) =>
     workload ? [workload.kind, workload.project, workload.service] : [host, name ?? address];
-  return inTurns(flows, ({ from, to, protocol, port, verdict }) =>
+  return roundRobin(flows, ({ from, to, protocol, port, verdict }) =>
     JSON.stringify([serviceAt(from), serviceAt(to), protocol, port, verdict]),
   );
 }
 
 /** Orders the flows round-robin by a key, so that a key with many flows does not hide the flows of others. */
-function inTurns(flows: readonly MapFlowView[], keyOf: (flow: MapFlowView) => unknown): readonly MapFlowView[] {
+function roundRobin(flows: readonly MapFlowView[], keyOf: (flow: MapFlowView) => unknown): readonly MapFlowView[] {
   return [...Map.groupBy(flows, keyOf).values()]
     .flatMap((ofKey) => ofKey.map((flow, turn) => ({ flow, turn })))
     .toSorted((a, b) => a.turn - b.turn)

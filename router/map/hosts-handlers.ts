@@ -7,7 +7,7 @@ import type { Handlers } from "../../api/routes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Millis } from "../../base/time.ts";
 import type { HostDescription } from "../../gossip/survey/description.ts";
-import { askingMsPerHost } from "../../gossip/survey/questions.ts";
+import { askingMsPerHost } from "../../gossip/survey/queries.ts";
 import type { SurveyStatus } from "../../gossip/survey/survey-types.ts";
 import type { Overview } from "../status/overview.ts";
 import { isConnected } from "../status/peer-lookup.ts";
@@ -151,7 +151,7 @@ function unprovenPaths(status: RouterStatus, since: Millis): RouterStatus["datap
   });
 }
 
-async function until(parts: SurveyParts, patienceMs: Millis, isDone: () => boolean): Promise<void> {
-  const deadline = parts.now() + patienceMs + parts.drive.status().mesh.roundTripMs;
+async function until(parts: SurveyParts, timeoutMs: Millis, isDone: () => boolean): Promise<void> {
+  const deadline = parts.now() + timeoutMs + parts.drive.status().mesh.roundTripMs;
   while (!isDone() && parts.now() < deadline) await sleep(pollMs);
 }

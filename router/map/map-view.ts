@@ -13,7 +13,7 @@ import type { SurveyStatus } from "../../gossip/survey/survey-types.ts";
 import type { MeshPeerView } from "../../mesh/mesh-types.ts";
 import type { Overview, OverviewHost } from "../status/overview.ts";
 import type { RouterStatus } from "../status/router-status.ts";
-import { pairsInTurns } from "./folded-flows.ts";
+import { pairsRoundRobin } from "./folded-flows.ts";
 import { workloadOf } from "./workload.ts";
 
 export interface MapFacts {
@@ -126,7 +126,7 @@ function flowsIn(reports: readonly Report[], status: RouterStatus): readonly Map
     const isNews = !flows.has(key) || (flows.get(key)?.verdict === "unknown" && verdict === "allowed");
     if (isNews && [from.host, to.host, status.mesh.id].includes(host)) flows.set(key, flow);
   }
-  const kept = new Set(selectFlows(pairsInTurns([...flows.values()]), listedMax));
+  const kept = new Set(selectFlows(pairsRoundRobin([...flows.values()]), listedMax));
   return [...flows.values()].filter((flow) => kept.has(flow));
 }
 

@@ -32,7 +32,7 @@ import type { RouterLog } from "../process/log.ts";
 import { DatapathSupervision, type ProcessConnection } from "./datapath-supervision.ts";
 
 /** How long to wait for a datapath process in another pod, whose image may have to be pulled first. */
-const elsewherePatienceMs = 300_000;
+const otherPodTimeoutMs = 300_000;
 
 /**
  * Connects to the datapath process, and starts one first if none runs.
@@ -57,7 +57,7 @@ async function openDatapath(
   if (!isElsewhere) await run("systemctl", ["start", unit.name], { timeoutMs: 30_000 });
   const progress = {
     pids: async () => (isElsewhere ? [] : [(await mainPidOf(unit.name)) ?? []].flat()),
-    idleMsMax: isElsewhere ? elsewherePatienceMs : startIdleMsMax,
+    idleMsMax: isElsewhere ? otherPodTimeoutMs : startIdleMsMax,
   };
   // Whatever the outcome, the attempt to connect tells whether a process serves the socket, and if not, why.
   await whileProgressing(progress, async () => (await isServed(options.socket)) || undefined);

@@ -33,7 +33,7 @@ export function gateFeature(
   kernel: Reconciler,
   restorePolicies: () => Promise<void>,
 ): Feature {
-  const judged = () => filteredAddresses(endpoints.all(), rangesOf(ipam()));
+  const filtered = () => filteredAddresses(endpoints.all(), rangesOf(ipam()));
   const deletedDevices = controllers.add({
     name: "the list of devices that lack a BPF program",
     warningKind: "protection",
@@ -44,7 +44,7 @@ export function gateFeature(
     name: "gate",
     begin() {
       void deletedDevices.start();
-      return kernel.keepGate({ restore: restorePolicies, judged });
+      return kernel.keepGate({ restore: restorePolicies, filtered });
     },
     warningKind: "protection",
     warnings() {

@@ -38,7 +38,7 @@ interface NetworkPortsParts {
 }
 
 /** How long a handover waits for the datapath process. A process that is being replaced is back within this time. */
-const processPatienceMs = 15_000;
+const processTimeoutMs = 15_000;
 
 export class NetworkPorts {
   readonly name = "network ports";
@@ -178,7 +178,7 @@ export class NetworkPorts {
 
   /** Hands the network's TAP device to the datapath process, if necessary, and waits until the process has it. */
   async #connect(network: number): Promise<void> {
-    const signal = AbortSignal.timeout(processPatienceMs);
+    const signal = AbortSignal.timeout(processTimeoutMs);
     let isHandedOver = false;
     while (!this.#isConnected(network) && !this.#isClosed) {
       if (this.#process === "down") isHandedOver = false;

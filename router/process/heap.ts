@@ -64,7 +64,7 @@ export function keepHeapSmall(): void {
 }
 
 /** Collects garbage while no caller waits. A collection in the middle of the next request would take twice as long. */
-export function restAfterWork(): void {
+export function collectGarbageAfterWork(): void {
   keeper?.rest();
 }
 

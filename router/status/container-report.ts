@@ -12,8 +12,8 @@ export type ContainerReport = Pick<HostDescription, "traffic" | "cutOff">;
 export function containerReport(rows: readonly EndpointRow[], refusals: readonly SenderRefusal[]): ContainerReport {
   const ports = readPortCounts();
   const traffic = Array.from(Map.groupBy(rows, visibleContainerId), ([id, interfaces]) => {
-    const total = (way: "bytesIn" | "bytesOut") =>
-      interfaces.reduce((sum, { hostInterface }) => sum + (ports.get(hostInterface)?.[way] ?? 0), 0);
+    const total = (direction: "bytesIn" | "bytesOut") =>
+      interfaces.reduce((sum, { hostInterface }) => sum + (ports.get(hostInterface)?.[direction] ?? 0), 0);
     return { id, bytesIn: total("bytesIn"), bytesOut: total("bytesOut") };
   });
   const cutOff = rows.flatMap((row) => {

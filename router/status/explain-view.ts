@@ -36,7 +36,7 @@ function addressAnswer(status: RouterStatus, address: Ipv4): ExplainView {
       inRange: found.inRange,
       state: state.kind,
       container: state.kind === "here" ? { id: state.owner.container, interface: state.owner.interface } : null,
-      saidUsedBy: state.kind === "elsewhere" ? state.peers.map(hostNamesIn(status)) : [],
+      reportedUsedBy: state.kind === "elsewhere" ? state.peers.map(hostNamesIn(status)) : [],
       claims: found.claims.map((claim) => claimView(claim, status)),
     },
     peer: null,
@@ -135,7 +135,7 @@ function originText(origin: OwnershipOrigin, name: Shown): string {
   switch (origin.kind) {
     case "founder":
       return `${name(origin.peer)} has owned it since it founded the mesh`;
-    case "gift":
+    case "transfer":
       return `${name(origin.from)} gave it to ${name(origin.peer)}`;
     case "unconfirmed":
       return `${name(origin.from)} gave it to ${name(origin.peer)}, and no admin has confirmed that yet`;

@@ -13,7 +13,7 @@ import type { Millis } from "../../base/time.ts";
 import type { RouterStatus } from "./router-status.ts";
 import { datapathPeerView, hostNamesIn, reasonOf } from "./status-view.ts";
 
-interface Question {
+interface Query {
   /** The current time on the monotonic clock of the router's state machines. */
   readonly now: Millis;
   readonly host: PeerKey;
@@ -21,7 +21,7 @@ interface Question {
   readonly bridgeProblem: string | undefined;
 }
 
-export function traceView(status: RouterStatus, { now, host, bridgeProblem }: Question): TraceView {
+export function traceView(status: RouterStatus, { now, host, bridgeProblem }: Query): TraceView {
   const named = hostNamesIn(status);
   const to = named(host);
   const name = hostLabel(to);
@@ -46,12 +46,12 @@ export function traceView(status: RouterStatus, { now, host, bridgeProblem }: Qu
     const first = candidates.find(({ state }) => state === "down" || state === "idle");
     return none(`no path to ${name} works: ${(first ?? seen).why}`);
   }
-  const { way, rttMicros } = {
-    fast: { way: "directly, on the unencrypted fast path", rttMicros: seen.fast?.rttMicros ?? null },
-    sleeve: { way: used.blocked ? `over TCP: ${used.why}` : "directly", rttMicros: seen.rttMicros },
-    relay: { way: `through the relay ${used.via}: ${used.why}`, rttMicros: used.rttMicros },
+  const { pathText, rttMicros } = {
+    fast: { pathText: "directly, on the unencrypted fast path", rttMicros: seen.fast?.rttMicros ?? null },
+    sleeve: { pathText: used.blocked ? `over TCP: ${used.why}` : "directly", rttMicros: seen.rttMicros },
+    relay: { pathText: `through the relay ${used.via}: ${used.why}`, rttMicros: used.rttMicros },
   }[used.path];
-  return { ...known, rttMicros, path: used.path, via: used.via, sentence: `packets to ${name} go ${way}` };
+  return { ...known, rttMicros, path: used.path, via: used.via, sentence: `packets to ${name} go ${pathText}` };
 }
 
 /** Returns why this host has no control connection to `host`: a line for each attempt. Empty if it has a connection. */
@@ -68,7 +68,7 @@ function connectionNotes({ mesh }: RouterStatus, host: PeerKey): readonly string
 /**
  * How long a trace waits for the peer: enough for a handshake, a heartbeat, and the datapath's report a second later.
  */
-const patienceMs: Millis = 4_000;
+const timeoutMs: Millis = 4_000;
 const pollMs = 100;
 
 /** Returns when the peer answers, a relay is in use, no session can be agreed, or the time is up. */
@@ -78,7 +78,7 @@ export async function awaitAnswer(
   now: () => Millis,
 ): Promise<void> {
   drive.feed({ kind: "probe", peer });
-  const deadline = now() + patienceMs + 2 * drive.status().mesh.roundTripMs;
+  const deadline = now() + timeoutMs + 2 * drive.status().mesh.roundTripMs;
   for (; now() < deadline; await sleep(pollMs)) {
     const { datapath } = drive.status();
     const found = datapath.peers.find(({ key }) => key === peer);

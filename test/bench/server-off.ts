@@ -30,7 +30,7 @@ type Outcome = { readonly network: string } & (Record<keyof typeof steps, string
 
 /** Longer than the NATs remember, and than the networks' time limits for their servers. */
 const trafficSeconds = 120;
-const patienceSeconds = 120;
+const timeoutSeconds = 120;
 /** Until traffic has left the relay, and each network has stored what it stores. */
 const settleSeconds = 60;
 
@@ -62,7 +62,7 @@ async function play(network: Network, lab: Lab, signal: AbortSignal): Promise<Re
   const talks = async () => (await Promise.all([pings(home), pings(office)])).every(Boolean);
   const timed = async (what: string, check: () => Promise<boolean>, began = performance.now()) => {
     const seconds = await secondsUntil(check, began, signal);
-    const text = seconds === undefined ? `not in ${patienceSeconds} s` : `after ${seconds.toFixed(1)} s`;
+    const text = seconds === undefined ? `not in ${timeoutSeconds} s` : `after ${seconds.toFixed(1)} s`;
     say(`${network.name}: ${what}: ${text}`);
     return text;
   };
@@ -95,13 +95,13 @@ async function play(network: Network, lab: Lab, signal: AbortSignal): Promise<Re
   };
 }
 
-/** Undefined: not within `patienceSeconds`. */
+/** Undefined: not within `timeoutSeconds`. */
 async function secondsUntil(
   check: () => Promise<boolean>,
   began: number,
   signal: AbortSignal,
 ): Promise<number | undefined> {
-  while (performance.now() - began < 1_000 * patienceSeconds) {
+  while (performance.now() - began < 1_000 * timeoutSeconds) {
     if (await check()) return (performance.now() - began) / 1_000;
     await sleep(250, undefined, { signal });
   }

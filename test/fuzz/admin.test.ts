@@ -142,7 +142,7 @@ function spaceRequest({ meshId }: Victim): Uint8Array {
 /** Gives the whole range to each of the owners. */
 function handOver({ meshId }: Victim, author: Identity, ...owners: Identity[]): Uint8Array {
   const records = owners.flatMap(({ key: owner }) =>
-    (["token", "gift"] as const).map((kind) => {
+    (["token", "transfer"] as const).map((kind) => {
       const content = encodeContent({ kind, prefix: range, owner });
       return signRecord(crypto, author, { kind: ringKindName, context: meshId }, { epoch: 99, version: 16, content });
     }),

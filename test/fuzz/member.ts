@@ -195,12 +195,12 @@ export class Member {
 
   /** Learns messages that a router would not send by itself. */
   #greeted({ meshId }: Hello): Uint8Array {
-    this.#learn("ipam", encodeIpamMessage(meshId, { kind: "record-question", number: 1, digest: Uint8Array.of(2, 0) }));
+    this.#learn("ipam", encodeIpamMessage(meshId, { kind: "record-query", number: 1, digest: Uint8Array.of(2, 0) }));
     this.#learn("ipam", encodeIpamMessage(meshId, { kind: "hand-over", number: 2, records: Uint8Array.of(1) }));
     const range = { address: 0x0a200000, prefixLength: 12 };
     this.#learn("ipam", encodeIpamMessage(meshId, { kind: "space-request", number: 3, ...range }));
     const [nonce, key] = [this.#random.bytes(24), this.#random.bytes(32)];
-    this.#learn("survey", encodeSurveyMessage({ kind: "question", nonce, key }));
+    this.#learn("survey", encodeSurveyMessage({ kind: "query", nonce, key }));
     return this.send({ kind: "accept" });
   }
 

@@ -23,7 +23,7 @@ export interface Site {
 }
 
 /** Generous, because other programs may use the same processors. */
-export const patienceMs = 300_000;
+export const defaultTimeoutMs = 300_000;
 /** Has room for the six files of the router's log. */
 const diskSize = "80m";
 
@@ -74,7 +74,7 @@ export class Host {
       rm -f root/etc/resolv.conf; echo nameserver ${gateway} >root/etc/resolv.conf
       mount -t tmpfs -o size=${diskSize} tmpfs disk
       for part in lib log; do mkdir disk/$part root/var/$part/weave && mount --bind disk/$part root/var/$part/weave; done`;
-    await run("sh", ["-euc", script, "sh", this.#folder, this.#site.files], { timeoutMs: patienceMs });
+    await run("sh", ["-euc", script, "sh", this.#folder, this.#site.files], { timeoutMs: defaultTimeoutMs });
   }
 
   async boot(): Promise<void> {
@@ -84,7 +84,7 @@ export class Host {
     const [high, low] = [this.#number >> 8, this.#number & 255];
     const mac = `02:00:00:00:${high.toString(16)}:${low.toString(16)}`;
     const input = `link add ${this.name} up master switch type veth peer name eth0 address ${mac} netns ${name}`;
-    await run("ip", ["-n", network, "-batch", "-"], { input, timeoutMs: patienceMs });
+    await run("ip", ["-n", network, "-batch", "-"], { input, timeoutMs: defaultTimeoutMs });
     const configure = `ip address add ${this.underlayAddress}/16 dev eth0; ip link set eth0 up
       ip route add default via ${gateway}`;
     await this.machine.ok("sh", "-ec", configure);
@@ -92,7 +92,7 @@ export class Host {
 
   async shutDown(): Promise<void> {
     await this.machine.exec("systemctl", "poweroff");
-    await until(async () => this.machine.isOff, { what: `${this.name} to shut down`, timeoutMs: patienceMs });
+    await until(async () => this.machine.isOff, { what: `${this.name} to shut down`, timeoutMs: defaultTimeoutMs });
     await this.cutPower();
   }
 
@@ -102,13 +102,13 @@ export class Host {
     this.#machine = undefined;
     // The kernel would remove the cable only some time after the machine.
     const unplug = ["-n", this.#site.network, "link", "delete", this.name];
-    await run("ip", unplug, { acceptStatus: [0, 1], timeoutMs: patienceMs });
+    await run("ip", unplug, { acceptStatus: [0, 1], timeoutMs: defaultTimeoutMs });
     await machine.end();
   }
 
   async destroy(): Promise<void> {
     await this.cutPower();
-    await run("umount", ["--lazy", this.#folder], { acceptStatus: [0, 1, 32], timeoutMs: patienceMs });
+    await run("umount", ["--lazy", this.#folder], { acceptStatus: [0, 1, 32], timeoutMs: defaultTimeoutMs });
   }
 
   weave(...words: string[]): Promise<string> {
@@ -117,7 +117,7 @@ export class Host {
 
   async ready(): Promise<void> {
     const isReady = async () => (await this.machine.exec("weave", "status", "--ready", "--wait", "30s")).status === 0;
-    await until(isReady, { what: `${this.name} to be ready`, timeoutMs: patienceMs, everyMs: 1_000 });
+    await until(isReady, { what: `${this.name} to be ready`, timeoutMs: defaultTimeoutMs, everyMs: 1_000 });
   }
 
   async attachContainer(): Promise<void> {
@@ -131,7 +131,7 @@ export class Host {
   /** Returns the function that frees the space again. */
   async fillDisk(): Promise<() => void> {
     const filler = join(this.#folder, "disk/filler");
-    await run("dd", ["if=/dev/zero", `of=${filler}`, "bs=64k"], { acceptStatus: [1], timeoutMs: patienceMs });
+    await run("dd", ["if=/dev/zero", `of=${filler}`, "bs=64k"], { acceptStatus: [1], timeoutMs: defaultTimeoutMs });
     return () => rmSync(filler);
   }
 

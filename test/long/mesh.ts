@@ -6,7 +6,7 @@ import type { StatusView } from "../../api/status.ts";
 import { run } from "../../host/run.ts";
 import { until } from "../lab/support/mesh-lab.ts";
 import { othersRemembered } from "../package/remembered.ts";
-import { Host, patienceMs, type Site } from "./host.ts";
+import { defaultTimeoutMs, Host, type Site } from "./host.ts";
 import { Pings } from "./pings.ts";
 import { adminPlace, type EventKind, hostCount, steadyPlace } from "./plan.ts";
 import { Underlay } from "./underlay.ts";
@@ -40,7 +40,7 @@ export class Mesh {
 
   async up(packageFile: string, say: (text: string) => void): Promise<void> {
     const { folder } = this.#site;
-    await run("dpkg-deb", ["--raw-extract", packageFile, join(folder, "release")], { timeoutMs: patienceMs });
+    await run("dpkg-deb", ["--raw-extract", packageFile, join(folder, "release")], { timeoutMs: defaultTimeoutMs });
     await this.#release();
     await this.#underlay.build(folder);
     say(`installing ${hostCount} hosts`);
@@ -97,8 +97,8 @@ export class Mesh {
       problem = await this.#problem(sinceMs).catch(String);
       return problem === undefined;
     };
-    await until(isWell, { what: "recovery", timeoutMs: patienceMs, everyMs: 1_000 }).catch(() => {
-      throw new Error(`the mesh did not recover in ${patienceMs / 1_000} s: ${problem}`);
+    await until(isWell, { what: "recovery", timeoutMs: defaultTimeoutMs, everyMs: 1_000 }).catch(() => {
+      throw new Error(`the mesh did not recover in ${defaultTimeoutMs / 1_000} s: ${problem}`);
     });
   }
 
@@ -157,7 +157,7 @@ export class Mesh {
     this.formerHosts.add(host.id);
     await this.at(adminPlace).weave("host", "rm", host.id);
     const isCutOff = async () => this.pings.silentSince(performance.now() - 5_000).length >= 2 * (hostCount - 1);
-    await until(isCutOff, { what: `all hosts to refuse ${host.name}`, timeoutMs: patienceMs, everyMs: 500 });
+    await until(isCutOff, { what: `all hosts to refuse ${host.name}`, timeoutMs: defaultTimeoutMs, everyMs: 500 });
     this.pings.stop((from) => from === host);
     await host.weave("reset", "--force");
     await this.#join(host);
@@ -184,7 +184,7 @@ export class Mesh {
     const steady = this.at(steadyPlace);
     const awaitPath = (path: string) => {
       const isInUse = async () => new RegExp(`^${host.name} .* ${path} `, "m").test(await steady.weave("status"));
-      return until(isInUse, { what: `a ${path} path to ${host.name}`, timeoutMs: patienceMs, everyMs: 2_000 });
+      return until(isInUse, { what: `a ${path} path to ${host.name}`, timeoutMs: defaultTimeoutMs, everyMs: 2_000 });
     };
     const unblock = await this.#underlay.blockUdp(host.name, steady.name);
     try {
@@ -204,7 +204,7 @@ export class Mesh {
     const text = readFileSync(control, "utf8");
     writeFileSync(control, text.replace(/^(Version: [^+\n]*).*/m, `$1+${++this.#releases}`));
     const file = join(this.#site.packages, "weave.deb");
-    await run("dpkg-deb", ["--root-owner-group", "-Znone", "--build", tree, file], { timeoutMs: patienceMs });
+    await run("dpkg-deb", ["--root-owner-group", "-Znone", "--build", tree, file], { timeoutMs: defaultTimeoutMs });
   }
 
   async #join(host: Host): Promise<void> {

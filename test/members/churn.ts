@@ -128,7 +128,7 @@ export class Churn {
 
   #leave({ identity, request }: Runner, { epoch, version }: Envelope, prefix: Cidr): void {
     const { crypto, admin } = this.#options;
-    const records = this.#sign(identity, { kind: "gift", prefix, owner: admin.key }, epoch, version + versionStep);
+    const records = this.#sign(identity, { kind: "transfer", prefix, owner: admin.key }, epoch, version + versionStep);
     this.#tell(identity.key, { kind: "hand-over", number: 1, records });
     const notice = signNotice(crypto, identity, this.#token.recoveryKey, { sequence: 1, leaves: true });
     this.#ask({ ...request, notice });

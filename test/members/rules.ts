@@ -139,8 +139,8 @@ function inAnotherOrder({ world, recoveryKey }: History, host: SimHost): SimHost
 }
 
 /** Whether the commands that the user gave on this admin must still hold. */
-function isInForce({ unreliable }: History, judge: SimHost, admin: SimHost): boolean {
-  return admin.isHonest && judge.members.isAdmin(admin.key) && !unreliable.has(admin);
+function isInForce({ unreliable }: History, evaluate: SimHost, admin: SimHost): boolean {
+  return admin.isHonest && evaluate.members.isAdmin(admin.key) && !unreliable.has(admin);
 }
 
 /** Whether an admin or a cluster's token tried to eject the host. */
@@ -149,42 +149,42 @@ function isAccused({ accused, audit }: History, host: SimHost): boolean {
 }
 
 /** The members that a token for hosts admitted. A cluster's token may have admitted one of its joiners instead. */
-function admittedBy(history: History, judge: SimHost, { key, joiners }: Ticket): readonly SimHost[] {
+function admittedBy(history: History, evaluate: SimHost, { key, joiners }: Ticket): readonly SimHost[] {
   // Terms that a stolen admin has forged admit a host without its token.
   const cameByForgery = (host: SimHost) =>
     history.tampered.has(host) &&
-    judge.members.status().hosts.find(({ peer }) => peer === host.key)?.invitation !== key;
+    evaluate.members.status().hosts.find(({ peer }) => peer === host.key)?.invitation !== key;
   // A host that gave its place up can return by the recovery phrase, which needs no place.
-  const cameByPhrase = (host: SimHost) => history.departed.has(host) && judge.members.isAdmin(host.key);
+  const cameByPhrase = (host: SimHost) => history.departed.has(host) && evaluate.members.isAdmin(host.key);
   const isCounted = (host: SimHost) =>
     !isAccused(history, host) &&
     !history.audit.admittedNodes.has(host.key) &&
     !cameByForgery(host) &&
     !cameByPhrase(host);
-  return joiners.filter((host) => isCounted(host) && judge.members.isMember(host.key));
+  return joiners.filter((host) => isCounted(host) && evaluate.members.isMember(host.key));
 }
 
 function* promisesHold(history: History): Generator<string> {
   const { world, ejections, vouched, outcasts, pardoned, tickets } = history;
-  const [judge] = history.members();
-  if (!judge) return;
-  const counts = (admin: SimHost) => isInForce(history, judge, admin);
+  const [evaluate] = history.members();
+  if (!evaluate) return;
+  const counts = (admin: SimHost) => isInForce(history, evaluate, admin);
   for (const [host, admin] of [...ejections.values()].filter((entry) => !history.forgotten.has(entry)))
-    if (counts(admin) && judge.members.isMember(host.key) && !judge.members.isAdmin(host.key))
+    if (counts(admin) && evaluate.members.isMember(host.key) && !evaluate.members.isAdmin(host.key))
       yield `${host.name} is a member, although ${admin.name} ejected it`;
   for (const host of world.hosts)
-    if (!isAccused(history, host) && judge.members.whyRefuse(host.key, new Uint8Array(0)) === "ejected")
+    if (!isAccused(history, host) && evaluate.members.whyRefuse(host.key, new Uint8Array(0)) === "ejected")
       yield `${host.name} is ejected, although no admin and no cluster wanted that`;
   for (const [admin, members] of vouched)
     for (const host of members.difference(history.departed))
-      if (counts(admin) && !isAccused(history, host) && host.isHonest && !judge.members.isMember(host.key))
+      if (counts(admin) && !isAccused(history, host) && host.isHonest && !evaluate.members.isMember(host.key))
         yield `${host.name} was a member for ${admin.name}, and nobody ejected it`;
   for (const [admin, hosts] of outcasts)
     for (const host of hosts)
-      if (counts(admin) && !pardoned.has(host) && judge.members.isMember(host.key))
+      if (counts(admin) && !pardoned.has(host) && evaluate.members.isMember(host.key))
         yield `${host.name} was ejected for ${admin.name}, and is back`;
   for (const ticket of tickets) {
-    const admitted = admittedBy(history, judge, ticket);
+    const admitted = admittedBy(history, evaluate, ticket);
     // Each admin that was cut off from the others may have filled a token for many hosts.
     const most = ticket.uses === 1 ? 1 : ticket.uses * history.appointed.size;
     if (!ticket.isExcused && admitted.length > most)
@@ -195,9 +195,10 @@ function* promisesHold(history: History): Generator<string> {
 /** A host that a token or a command confined uses no other network, unless some command granted it that network. */
 function* confinementsHold(history: History): Generator<string> {
   const { tickets, confinements, granted, tampered, audit } = history;
-  const [judge] = history.members();
-  if (!judge) return;
-  const invitationOf = ({ key }: SimHost) => judge.members.status().hosts.find(({ peer }) => peer === key)?.invitation;
+  const [evaluate] = history.members();
+  if (!evaluate) return;
+  const invitationOf = ({ key }: SimHost) =>
+    evaluate.members.status().hosts.find(({ peer }) => peer === key)?.invitation;
   // A cluster may vouch for a key that its token never admitted. The token's terms then do not apply.
   const cameByToken = (host: SimHost, ticket: Ticket) =>
     invitationOf(host) === ticket.key || !audit.admittedNodes.has(host.key);
@@ -205,13 +206,13 @@ function* confinementsHold(history: History): Generator<string> {
     ...tickets.flatMap((ticket) =>
       ticket.joiners.filter((host) => cameByToken(host, ticket)).map((host) => ({ host, ...ticket.terms })),
     ),
-    ...confinements.filter(({ admin }) => isInForce(history, judge, admin)),
+    ...confinements.filter(({ admin }) => isInForce(history, evaluate, admin)),
   ];
   for (const { host, networks } of promised) {
-    if (tampered.has(host) || judge.members.wasAdmin(host.key)) continue;
+    if (tampered.has(host) || evaluate.members.wasAdmin(host.key)) continue;
     const allowed = new Set([...usableWith(networks), ...(granted.get(host) ?? [])]);
     for (const network of networkNumbers)
-      if (!allowed.has(network) && judge.members.mayUseNetwork(host.key, network))
+      if (!allowed.has(network) && evaluate.members.mayUseNetwork(host.key, network))
         yield `${host.name} was confined, and may use the network ${network}`;
   }
 }
@@ -233,8 +234,8 @@ function* confiningWorks(history: History): Generator<string> {
     if (reply === "done") break;
     if (!tampered.has(host)) yield `${admin.name} cannot confine ${host.name}: ${reply}`;
   }
-  const usableFor = (judge: SimHost) =>
-    networkNumbers.filter((network) => judge.members.mayUseNetwork(host.key, network)).join();
+  const usableFor = (evaluate: SimHost) =>
+    networkNumbers.filter((network) => evaluate.members.mayUseNetwork(host.key, network)).join();
   if (members.includes(host)) {
     const { limit } = host.members.status();
     const withinLimit = usableWith(networks).filter((network) => usableWith(limit).includes(network));
@@ -242,9 +243,9 @@ function* confiningWorks(history: History): Generator<string> {
       yield `${host.name} has the limit ${grantText(limit)}, was granted ${grantText(networks)}, and uses [${usableFor(host)}]`;
     host.request(world.nowMs, { kind: "accept-networks", networks });
   }
-  for (const judge of members)
-    if (usableFor(judge) !== usableWith(networks).join())
-      yield `${host.name} was just granted ${grantText(networks)}, and ${judge.name} lets it use [${usableFor(judge)}]`;
+  for (const evaluate of members)
+    if (usableFor(evaluate) !== usableWith(networks).join())
+      yield `${host.name} was just granted ${grantText(networks)}, and ${evaluate.name} lets it use [${usableFor(evaluate)}]`;
 }
 
 /** Whatever records the history has left, a new cluster can add a node and remove it. */
@@ -344,17 +345,17 @@ function* forgettingIsSafe(history: History): Generator<string> {
 function* attackersAreHarmless(history: History): Generator<string> {
   const { world, attacker } = history;
   const members = history.members();
-  const [judge] = members;
+  const [evaluate] = members;
   const dismissed = world.hosts.filter(
-    ({ key, isStolen }) => isStolen && judge?.members.wasAdmin(key) && !judge.members.isAdmin(key),
+    ({ key, isStolen }) => isStolen && evaluate?.members.wasAdmin(key) && !evaluate.members.isAdmin(key),
   );
-  if (!judge) return;
+  if (!evaluate) return;
   for (const { key, isStolen, name } of world.hosts)
-    if (isStolen && judge.members.isAdmin(key)) yield `${name} was dismissed, and is an admin`;
-  const before = judge.members.isMember(attacker.accomplice);
+    if (isStolen && evaluate.members.isAdmin(key)) yield `${name} was dismissed, and is an admin`;
+  const before = evaluate.members.isMember(attacker.accomplice);
   if (before && !history.isAccompliceKept) yield "the attacker's host is a member, and no successor listed it";
   for (const from of dismissed) {
-    const termsOfAll = () => JSON.stringify(world.hosts.map(({ key }) => judge.members.termsOf(key)));
+    const termsOfAll = () => JSON.stringify(world.hosts.map(({ key }) => evaluate.members.termsOf(key)));
     const termsBefore = termsOfAll();
     const forged = { ejected: true, terms: { ...noTerms, cluster: "forged" }, revision: changesMax };
     for (const host of members) {
@@ -364,30 +365,30 @@ function* attackersAreHarmless(history: History): Generator<string> {
     }
     yield* settle(history);
     if (termsOfAll() !== termsBefore) yield `${from.name} is dismissed, and changed the terms of a host`;
-    if (judge.members.isMember(attacker.accomplice) !== before) yield `${from.name} is dismissed, and has a say`;
+    if (evaluate.members.isMember(attacker.accomplice) !== before) yield `${from.name} is dismissed, and has a say`;
     for (const host of members)
-      if (!judge.members.isMember(host.key)) yield `${from.name} is dismissed, and ejected ${host.name}`;
+      if (!evaluate.members.isMember(host.key)) yield `${from.name} is dismissed, and ejected ${host.name}`;
   }
 }
 
 /** Another host shows each token that must not be valid. */
 function* ticketsHold(history: History): Generator<string> {
   const { world, tickets } = history;
-  const [judge] = history.members();
-  if (!judge) return;
+  const [evaluate] = history.members();
+  if (!evaluate) return;
   for (const ticket of tickets.slice(0, 6)) {
-    const isUsed = admittedBy(history, judge, ticket).length >= ticket.uses;
-    if (!isUsed && !isCancelled(ticket, judge) && ticket.expiresMs >= world.nowMs) continue;
+    const isUsed = admittedBy(history, evaluate, ticket).length >= ticket.uses;
+    if (!isUsed && !isCancelled(ticket, evaluate) && ticket.expiresMs >= world.nowMs) continue;
     const joiner = history.join(ticket);
-    for (const member of new Set([judge, ...history.admins()])) world.meet(joiner, member);
+    for (const member of new Set([evaluate, ...history.admins()])) world.meet(joiner, member);
     world.deliverAll();
-    const isMember = judge.members.isMember(joiner.key) || joiner.members.isMember(joiner.key);
+    const isMember = evaluate.members.isMember(joiner.key) || joiner.members.isMember(joiner.key);
     if (isMember && isUsed) yield `${joiner.name} came with a token that was used`;
-    if (isMember && isCancelled(ticket, judge)) yield `${joiner.name} came with a token that was cancelled`;
+    if (isMember && isCancelled(ticket, evaluate)) yield `${joiner.name} came with a token that was cancelled`;
     if (isMember && ticket.expiresMs < world.nowMs) yield `${joiner.name} came with a token that had expired`;
   }
 }
 
-function isCancelled({ cancelledBy: by }: Ticket, judge: SimHost): boolean {
-  return by?.isHonest === true && judge.members.isMember(by.key);
+function isCancelled({ cancelledBy: by }: Ticket, evaluate: SimHost): boolean {
+  return by?.isHonest === true && evaluate.members.isMember(by.key);
 }

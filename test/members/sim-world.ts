@@ -141,14 +141,14 @@ export class SimWorld {
   #introduce(dialer: SimHost, listener: SimHost): RefusalCode | undefined {
     const none = new Uint8Array(0);
     if (listener.members.whyRefuse(dialer.key, none) !== undefined) {
-      if (dialer.members.whyRefuse(listener.key, none) === "ejected") return this.#judge(dialer, listener, none);
-      const refusal = this.#judge(listener, dialer, dialer.members.credentials());
+      if (dialer.members.whyRefuse(listener.key, none) === "ejected") return this.#evaluate(dialer, listener, none);
+      const refusal = this.#evaluate(listener, dialer, dialer.members.credentials());
       if (refusal) return refusal;
     }
-    return this.#judge(dialer, listener, listener.members.credentials());
+    return this.#evaluate(dialer, listener, listener.members.credentials());
   }
 
-  #judge(host: SimHost, peer: SimHost, credentials: Uint8Array): RefusalCode | undefined {
+  #evaluate(host: SimHost, peer: SimHost, credentials: Uint8Array): RefusalCode | undefined {
     if (host.members.isMember(peer.key)) return undefined;
     const { invitation, notice, time } = decodeCredentials(credentials);
     this.#noteNotice(peer, notice);

@@ -129,7 +129,7 @@ export const areas: Readonly<Record<string, Area>> = {
   },
   ring: {
     code: {
-      "ipam-crdt/record.ts": ["mayWrite", "isAdminOnlyContent", "isSealed", "isTransfer", "ringRecordKey", "read"],
+      "ipam-crdt/record.ts": ["mayWrite", "isAdminOnlyContent", "isSealed", "namesOwner", "ringRecordKey", "read"],
       "ipam-crdt/address-owners.ts": all,
       "ipam-crdt/address-rights.ts": ["usableRanges"],
       "ipam-crdt/address-users.ts": all,
@@ -218,7 +218,7 @@ export const areas: Readonly<Record<string, Area>> = {
         "#isApproved",
       ],
       "features/subnet-routes/accepted-routes.ts": ["whyUnaccepted", "isCovered"],
-      "features/subnet-routes/offers.ts": ["judgeOffers", "isAccepted", "hasRange", "isUsual", "refusalOf"],
+      "features/subnet-routes/offers.ts": ["evaluateOffers", "isAccepted", "hasRange", "isUsual", "refusalOf"],
       "features/publish/ports.ts": ["publishedPortsText", "publishedPortId", "coversService", "approvalsAmong"],
       "features/publish/publisher.ts": ["granted", "approvalsOf", "#isApproved", "#mayGet"],
       "features/publish/binding.ts": ["hasServiceName"],

@@ -22,7 +22,7 @@ const areaMsMax = 1_800_000;
 const idOf = ({ file, name }: Mutant) => `${file} ${name}`;
 
 /** Prints the area's results. False: something is wrong. */
-function judge(area: string, onlySurvivors: boolean): boolean {
+function evaluate(area: string, onlySurvivors: boolean): boolean {
   const { mutants, sources } = instrumented(area);
   buildMutatedCpp(sources);
   const killedFile = `${folder}/${area}.killed`;
@@ -92,6 +92,6 @@ if (values.help || positionals.some((area) => !Object.hasOwn(areas, area))) {
 }
 mkdirSync(folder, { recursive: true });
 const results = (positionals.length > 0 ? positionals : Object.keys(areas)).map((area) =>
-  judge(area, values.survivors),
+  evaluate(area, values.survivors),
 );
 process.exitCode = results.includes(false) ? 1 : 0;

@@ -17,7 +17,7 @@ test.each(conformanceCases())("$name", ({ steps }) => {
       expected.filter((answer) => allows(answer.probe) !== answer.isAllowed);
     expect({
       rules: wrongAnswersOf((probe) => hosts.every((rules) => lets(rules, probe))),
-      judge: wrongAnswersOf((probe) => isAllowed(objects, probe)),
-    }).toEqual({ rules: [], judge: [] });
+      evaluate: wrongAnswersOf((probe) => isAllowed(objects, probe)),
+    }).toEqual({ rules: [], evaluate: [] });
   }
 });

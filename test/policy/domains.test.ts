@@ -22,8 +22,8 @@ import { type RuleSet, wholeOf } from "../../features/policy/compiler/rule-set.t
 import { ConnectionCheck } from "../../features/policy/connection-check.ts";
 import { policyContribution, policyIdentityOf } from "../../features/policy/decision.ts";
 import type { PolicyDeps } from "../../features/policy/deps.ts";
+import type { Evaluator } from "../../features/policy/evaluator.ts";
 import { HostPolicy } from "../../features/policy/host-policy.ts";
-import type { Judge } from "../../features/policy/judge.ts";
 import { type PolicyTable, policyTables } from "../../features/policy/listing.ts";
 import { readObjects } from "../../features/policy/objects/read-objects.ts";
 import { SelectedLabels } from "../../features/policy/selected-labels.ts";
@@ -81,12 +81,12 @@ async function hostOf(mesh: MemoryMesh, domain: Domain, earlier?: Remains) {
   });
   /** The addresses whose connections each check has scanned, and the judge of each check. */
   const scans: string[][] = [];
-  const judges: Judge[] = [];
+  const evaluators: Evaluator[] = [];
   platform.trackEstablished = () => ({
     adopt: nothing,
-    async endForbidden(stale, _subjects, judge) {
+    async endForbidden(stale, _subjects, evaluate) {
       scans.push([...stale].filter((address) => address.startsWith("10.")));
-      judges.push(judge);
+      evaluators.push(evaluate);
     },
     close() {},
   });
@@ -188,7 +188,21 @@ async function hostOf(mesh: MemoryMesh, domain: Domain, earlier?: Remains) {
     };
     return [passes(peer, own) ? "in" : [], passes(own, peer) ? "out" : []].flat().join();
   }
-  return { ...host, time, selected, policy, services, decision, tables, locked, scans, judges, run, rulesLet, open };
+  return {
+    ...host,
+    time,
+    selected,
+    policy,
+    services,
+    decision,
+    tables,
+    locked,
+    scans,
+    evaluators,
+    run,
+    rulesLet,
+    open,
+  };
 }
 
 async function mixedMesh() {
@@ -686,7 +700,7 @@ test("a check that is under way spares the connections of a client that starts m
   const { mesh, home } = await mixedMesh();
   const front = { ...honest, labels: { tier: "front" } };
   await home.run(front, [allowing(testing("In"))]);
-  const verdict = () => home.judges[0]?.("10.32.0.3", domains.home.db, service).verdict;
+  const verdict = () => home.evaluators[0]?.("10.32.0.3", domains.home.db, service).verdict;
   expect(verdict()).toBe("denied");
   await home.put(rowOf("client", "10.32.0.3", { labelled: front }));
   await mesh.settled();

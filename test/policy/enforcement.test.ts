@@ -63,7 +63,7 @@ test("after a foreign change all rules are written again", async () => {
   for (const harm of harms) {
     const { entered } = (await readTable(policyTables.mesh, host.path))!;
     expect((await host.run("nft", harm.replace("COPY", entered))).stderr).toBe("");
-    await enforcement.doubt();
+    await enforcement.invalidate();
     await enforcement.enforce(rules);
     expect(await holds(rules, host.path), harm).toBe(true);
     expect(await listed(), harm).toMatch(/chain forward \{\n.*policy accept;\n\s*goto [ab]_start\n\s*\}/);
@@ -97,7 +97,7 @@ test("while rules cannot be read nothing is taken to be in force", async () => {
     const enforcement = new PolicyEnforcement(policyTables.mesh, path);
     await enforcement.enforce(rules);
     rmSync(path);
-    await enforcement.doubt();
+    await enforcement.invalidate();
     await expect(enforcement.enforce(new Map())).rejects.toThrow(path);
     await expect(enforcement.counts()).rejects.toThrow(path);
     symlinkSync(host.path, path);

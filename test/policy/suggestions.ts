@@ -30,8 +30,8 @@ export function outside(type: FlowEndView["type"], address: string | null, name:
 /** `service`: `tcp/80`, or `icmp`. */
 export function flow(from: FlowEndView, to: FlowEndView, service: string, more: Partial<RecordedFlowView> = {}) {
   const [protocol = "", port] = service.split("/");
-  const judged = { verdict: "allowed" as const, policies: [], answered: true, firstMs: 0, lastMs: 0 };
-  return { from, to, protocol, port: port === undefined ? null : Number(port), ...judged, ...more };
+  const evaluated = { verdict: "allowed" as const, policies: [], answered: true, firstMs: 0, lastMs: 0 };
+  return { from, to, protocol, port: port === undefined ? null : Number(port), ...evaluated, ...more };
 }
 
 export function recordOf(flows: readonly RecordedFlowView[]): FlowRecordView {

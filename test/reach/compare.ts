@@ -44,7 +44,7 @@ const outcomesOf = ({ outcome, alternatives }: DecisionView) => [outcome, ...alt
 const arrives = (outcome: OutcomeView) => outcome.verdict === "allowed" || outcome.reason === "no_return_route";
 
 /** Knows where the decisions allow the packets of one configuration. */
-class Judge {
+class Evaluator {
   readonly counts = new Map<string, number>();
   readonly #configuration: Configuration;
   readonly #layout: Layout;
@@ -304,7 +304,7 @@ export async function compare(lab: ReachLab, seed: number): Promise<Comparison> 
     .filter(({ connection, posesAs, isMeshSource }) => connection.from in outside && posesAs && !isMeshSource)
     .map((packet) => ({ ...packet.connection, source: packet.source, packet }));
   const claims = await decideAll(lab, configuration, layout, forged);
-  const judge = new Judge(
+  const evaluate = new Evaluator(
     configuration,
     layout,
     await decideAll(lab, configuration, layout, connections),
@@ -314,7 +314,7 @@ export async function compare(lab: ReachLab, seed: number): Promise<Comparison> 
     nonce,
     connections: connections.map((connection, number) => {
       const { from, address, protocol, port } = connection;
-      return [number, from, address, protocol, port, judge.mustPass(connection)];
+      return [number, from, address, protocol, port, evaluate.mustPass(connection)];
     }),
     frames: crafted.flatMap(({ connection, interface: device, frames }) =>
       frames.map((frame) => [connection.from, device, frame.toString("hex")] as const),
@@ -329,7 +329,7 @@ export async function compare(lab: ReachLab, seed: number): Promise<Comparison> 
   ];
   for (const [number, { connection, packet }] of probes.entries()) {
     const seen = sightings.get(number) ?? [];
-    const decision = judge.decisionOf(connection);
+    const decision = evaluate.decisionOf(connection);
     const report = (kind: Disagreement["kind"], places: readonly Sighting[]) => {
       const lines = [
         `${kind}: ${describeConnection(connection)}`,
@@ -339,10 +339,10 @@ export async function compare(lab: ReachLab, seed: number): Promise<Comparison> 
       ];
       disagreements.push({ kind, text: lines.join("\n  ") });
     };
-    const leaks = judge.leaksIn(seen, connection, packet);
+    const leaks = evaluate.leaksIn(seen, connection, packet);
     if (!packet && outcomesOf(decision).some(({ verdict }) => verdict === "unknown")) report("unknown", seen);
     else if (leaks.length > 0) report("leak", leaks);
-    else if (!packet && judge.mustPass(connection) && !answered.has(number)) report("lost", seen);
+    else if (!packet && evaluate.mustPass(connection) && !answered.has(number)) report("lost", seen);
   }
-  return { disagreements, counts: judge.counts };
+  return { disagreements, counts: evaluate.counts };
 }

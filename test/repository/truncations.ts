@@ -51,7 +51,7 @@ export const truncations: Readonly<Record<string, readonly string[]>> = {
     "datapath/kernel/route-probes.ts probesAtOnce",
     "datapath/kernel/route-probes.ts urgentAtOnce",
     "features/containers/stored-containers.ts endedAtOnce",
-    "features/discovery/label-fetcher.ts idsPerQuestionMax",
+    "features/discovery/label-fetcher.ts idsPerQueryMax",
     "features/lan/handover.ts macsPerHelloMax",
     "features/lan/lan-macs.ts lanMacsMax",
     "features/lan/lan-port.ts hellosMax",

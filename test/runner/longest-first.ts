@@ -71,7 +71,7 @@ const long = [
   "ipam-crdt/hostile-member",
   "ipam-crdt/ipam.faults",
   "test/policy/compile",
-  "ipam-crdt/gifts.property",
+  "ipam-crdt/transfers.property",
   "test/policy/suggest",
   "test/members/members",
   "test/simulation/password-mesh",

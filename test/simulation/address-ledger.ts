@@ -33,7 +33,7 @@ export class AddressLedger {
   readonly #givenAt = new Map<Ipv4, Millis>();
   /** No container has them, but a router may count them as used or quarantined. */
   readonly #forgotten = new Set<Ipv4>();
-  readonly #doubted: Range[] = [];
+  readonly #uncertain: Range[] = [];
   readonly #changes: { readonly host: number; readonly address: Ipv4; readonly at: Millis }[] = [];
   /** Until when each address would be reserved, had the ledger not let it go (`orphan`, `endQuarantines`). */
   readonly #waivedUntil = new Map<Ipv4, Millis>();
@@ -55,7 +55,7 @@ export class AddressLedger {
       address >= range.address && address < range.address + cidrSize(range.prefixLength);
     const taken = new Set([...this.#holders.keys(), ...this.#forgotten].filter(isInside));
     for (const [address, { at }] of this.#freedAt) if (now - at < quarantineMs && isInside(address)) taken.add(address);
-    for (const { start, end } of this.#doubted) {
+    for (const { start, end } of this.#uncertain) {
       for (let address = Math.max(start, range.address); address < end && isInside(address); address++)
         taken.add(address);
     }
@@ -152,8 +152,8 @@ export class AddressLedger {
   }
 
   /** The owner forgot which of these addresses it had assigned, and may quarantine them. */
-  doubt(ranges: readonly Range[]): void {
-    this.#doubted.push(...ranges);
+  markUncertain(ranges: readonly Range[]): void {
+    this.#uncertain.push(...ranges);
   }
 
   /** The holder asked for release: from now on it does not use the address, whatever becomes of the request. */

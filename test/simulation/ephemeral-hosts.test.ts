@@ -27,8 +27,8 @@ function fleet() {
     };
     expect(world.runUntil(isChecked, 120_000), `${what} at ${world.time.now} ms`).toBe(true);
   };
-  const lists = (judge: Host, { identity }: Host, wanted: string) =>
-    judge.members.some(({ peer, state }) => peer === identity.key && state === wanted);
+  const lists = (evaluate: Host, { identity }: Host, wanted: string) =>
+    evaluate.members.some(({ peer, state }) => peer === identity.key && state === wanted);
 
   for (const admin of admins) world.launch(admin);
   waitFor("the second host's ring", () => second.ipam?.range !== undefined);
@@ -52,13 +52,13 @@ function fleet() {
       worker.launch = { ...worker.launch, targets: ["h1", "h2"], membership };
       worker.start();
     }
-    const judge = admins.find(({ running }) => running)!;
-    const isIn = (worker: Host) => lists(judge, worker, "member") && worker.ipam?.state === "ready";
+    const evaluate = admins.find(({ running }) => running)!;
+    const isIn = (worker: Host) => lists(evaluate, worker, "member") && worker.ipam?.state === "ready";
     waitFor("five members", () => workers.every(isIn));
     const answered = workload.answered + places;
     for (const { index } of workers) workload.start({ kind: "attach", host: index, container: "job" });
     waitFor("five addresses", () => workload.answered === answered);
-    expect(invitationOn(judge)?.used).toBe(places);
+    expect(invitationOn(evaluate)?.used).toBe(places);
   };
   const end = (worker: Host) => {
     worker.powerCut(false);
@@ -91,15 +91,15 @@ test(`${terminations} joins and terminations leak no place and no address`, { ti
     for (const admin of admins) if (admin !== off) admin.start();
     waitFor("the admins' launch", () => admins.every((admin) => admin === off || admin.ipam?.isCautious === false));
     off?.powerCut(false);
-    const judge = admins.find(({ running }) => running)!;
+    const evaluate = admins.find(({ running }) => running)!;
     const [vanished, ...others] = workers as [Host, ...Host[]];
     const isAway = (worker: Host) => !worker.router?.topology()?.peers.get(off!.identity.key)?.reachable;
     if (off) waitFor("the loss of the admin", () => workers.every(isAway));
     end(vanished);
     powerOff(others);
     // The places and the addresses of the hosts that powered off are free at once.
-    waitFor("the departures' records", () => invitationOn(judge)?.used === 1);
-    for (const { identity } of others) expect(ownersOn(judge)).not.toContain(identity.key);
+    waitFor("the departures' records", () => invitationOn(evaluate)?.used === 1);
+    for (const { identity } of others) expect(ownersOn(evaluate)).not.toContain(identity.key);
     // The last machine is started again. New ones replace the others.
     for (const worker of workers.slice(0, -1)) worker.replace();
   }

@@ -122,7 +122,7 @@ class Attacker {
       [channels.ipam]: stored(ringKindName).map((records) => this.#ringDelta(records)),
       [channels.mesh]: [this.#peerRecordOfVictim()],
       [unicastChannels.ipam]: [
-        encodeIpamMessage(this.#meshId, { kind: "record-question", number: 1, digest: Uint8Array.of(2, 0) }),
+        encodeIpamMessage(this.#meshId, { kind: "record-query", number: 1, digest: Uint8Array.of(2, 0) }),
       ],
     };
     for (let sent = 0; sent < nonsenseMessages; sent++) {
@@ -140,7 +140,7 @@ class Attacker {
   }
 
   /**
-   * Signs a token and a decision without being an admin, and gifts of an address that is the victim's. It also asks for space
+   * Signs a token and a decision without being an admin, and transfers of an address that is the victim's. It also asks for space
    * anywhere in the range, which a member may do, and a confined host may not (`terms-checker.ts`).
    */
   #stealAddresses(): Rule {
@@ -151,14 +151,14 @@ class Attacker {
     this.#signIntoRing(this.#self, { kind: "decision", owners: new Map([[ownerId(owner), 0]]) }, farAhead, 1);
     const request = { kind: "space-request", number: farAhead, ...range } as const;
     this.#unicast(unicastChannels.ipam, encodeIpamMessage(this.#meshId, request), this.#self, this.#victimKey);
-    // A member can take back an address that it gave away, until an admin confirms the gift. So it chooses another.
+    // A member can take back an address that it gave away, until an admin confirms the transfer. So it chooses another.
     const everOwned = mergeRanges([...ownership.lostSince(this.#host, 0, []), ...(this.#host.ipam?.owned ?? [])]);
     const address = this.#addressesOfVictim().find((held) => !isWithinAny(everOwned, held));
     if (address !== undefined)
       for (const signer of [this.#self, this.#asVictim])
         this.#signIntoRing(
           signer,
-          { kind: "gift", prefix: { address, prefixLength: 32 }, owner },
+          { kind: "transfer", prefix: { address, prefixLength: 32 }, owner },
           0,
           farAhead * versionStep,
         );

@@ -85,7 +85,7 @@ test("confined hosts that fill all its connections do not keep it from dialling 
   for (const one of world.hosts) world.launch(one);
   world.run(20_000);
   expect(neighboursOf(world, host).map(({ name }) => name)).toEqual(["h1", "h4", "h5", "h6", "h7"]);
-  world.mend(host.index, honest.index);
+  world.repair(host.index, honest.index);
   expect(world.runUntil(() => neighboursOf(world, host).includes(honest), 60_000)).toBe(true);
 });
 

@@ -141,7 +141,7 @@ export const mutants: readonly Mutant[] = [
     story: "more hosts than connections",
     violation: "and both need it",
     file: "mesh/connections/connection-limit.ts",
-    find: "maker.discover(now, this.#triedNow(), this.#patience());",
+    find: "maker.discover(now, this.#triedNow(), this.#dialDelay());",
     replace: "maker.discover(now, new Set([...this.#triedNow()].slice(2)), this.#patience());",
   },
   {
@@ -401,12 +401,12 @@ export const mutants: readonly Mutant[] = [
     replace: "if (authority.wasMember(author) || isSealed(",
   },
   {
-    name: "a gift needs no owner",
+    name: "a transfer needs no owner",
     story: "a hostile member",
     violation: "to a hostile member",
     file: "ipam-crdt/ownership.ts",
-    find: "old.owners.includes(author) && compareClaimAge(old, gift) < 0",
-    replace: "compareClaimAge(old, gift) < 0",
+    find: "old.owners.includes(author) && compareClaimAge(old, transfer) < 0",
+    replace: "compareClaimAge(old, transfer) < 0",
   },
   {
     name: "every member may write policies",
@@ -442,7 +442,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: "of two tokens the older one holds",
-    story: "a gift while the admin is down",
+    story: "a transfer while the admin is down",
     violation: "cannot allocate any more",
     file: "ipam-crdt/ownership.ts",
     find: "return a.epoch - b.epoch || a.version - b.version;",
@@ -482,10 +482,10 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: "a record that arrives after the token that replaces it stays",
-    story: "a gift while the admin is down",
+    story: "a transfer while the admin is down",
     violation: "are different rings",
     file: "ipam-crdt/record.ts",
-    find: "if (!isTransfer(value)) return;",
+    find: "if (!namesOwner(value)) return;",
     replace: "if (value.kind !== undefined) return;",
   },
   {
@@ -498,7 +498,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: "a new neighbour's records are not compared with ours",
-    story: "a gift while the admin is down",
+    story: "a transfer while the admin is down",
     violation: "sees no link",
     file: "gossip/anti-entropy.ts",
     find: "  neighbourUp(now: Millis, neighbour: GossipNeighbour): void {\n",

@@ -70,7 +70,7 @@ interface Ejection {
 
 const reviewEveryMs: Millis = 2_000;
 /** A host that is refused for so long gets a new token. */
-const joinPatienceMs: Millis = 8_000;
+const joinTimeoutMs: Millis = 8_000;
 /** Longer than any run without an outage. */
 const hourSeconds = 3_600;
 
@@ -287,7 +287,7 @@ export class Operator {
 
   /** An admission that no host has any more, or that never existed, cannot be repeated. The operator then leaves the host ejected. */
   #reviewUndo(peer: PeerKey, ejection: Ejection): void {
-    if (reviewEveryMs * (ejection.refusals ?? 0) > joinPatienceMs) {
+    if (reviewEveryMs * (ejection.refusals ?? 0) > joinTimeoutMs) {
       ejection.isUndone = false;
       ejection.host.ejected = true;
       return;
@@ -338,7 +338,7 @@ export class Operator {
       this.#dismissed.size > 0 || world.hosts.some((one) => world.wasRestored(one)) || world.faultCounts.has("clone");
     if (!(mayBeLost || world.skippedMs > 0) || !world.healed || !host.running || host.ejected || admins.includes(host))
       return false;
-    if (this.clusters.of(host) !== undefined || world.time.now - host.launchedAt < joinPatienceMs) return false;
+    if (this.clusters.of(host) !== undefined || world.time.now - host.launchedAt < joinTimeoutMs) return false;
     return admins.every((admin) => shownOn(admin, host.identity.key) === undefined);
   }
 

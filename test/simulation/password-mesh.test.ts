@@ -70,7 +70,7 @@ function launchWithFaults(world: World): ReadonlySet<string> {
     );
     for (const [a, b] of pairs) world.cut(a.index, b.index);
     world.afterUnlessHealed(randomBelow(random, 3_000), () => {
-      for (const [a, b] of pairs) world.mend(a.index, b.index);
+      for (const [a, b] of pairs) world.repair(a.index, b.index);
     });
   };
   for (const host of hosts) time.schedule(randomBelow(random, 300), () => start(host));

@@ -96,7 +96,7 @@ class Site {
     expect(hosts.map((host) => host.ipam?.state)).toEqual(hosts.map(() => "ready"));
   }
 
-  isolate(host: Host, change: "cut" | "mend"): void {
+  isolate(host: Host, change: "cut" | "repair"): void {
     for (const other of this.world.hosts.filter((candidate) => candidate !== host)) {
       this.world[change](host.index, other.index);
       this.world[change](other.index, host.index);
@@ -185,7 +185,7 @@ describe("an admin that is created again", () => {
       admin.start();
       expect(site.allocate(admin)).toBe(false);
       expect(waitOf(admin)).toBeDefined();
-      if (situation === "cut off") site.isolate(admin, "mend");
+      if (situation === "cut off") site.isolate(admin, "repair");
       for (const host of others) host.start();
     }
 

@@ -190,8 +190,8 @@ it("only one of two separated admins takes the addresses of an ejected host", as
   expect(outcome.eventsByName["space-taken-over"]).toBe(1);
 });
 
-/** h3 gives h4 a block, and is ejected. h2 is restored from before the gift, and replaces the admin while h4 is away. */
-function afterForgottenGift(h4Away: Step): Promise<Outcome> {
+/** h3 gives h4 a block, and is ejected. h2 is restored from before the transfer, and replaces the admin while h4 is away. */
+function afterForgottenTransfer(h4Away: Step): Promise<Outcome> {
   return outcomeOf({ hosts: alike(4), healAt: 40_000 }, [
     ...attaches(2_000, 2, 1),
     // A restart stores the delayed writes, so that the backup shows which addresses h3 has got.
@@ -209,7 +209,7 @@ function afterForgottenGift(h4Away: Step): Promise<Outcome> {
 
 it("a restored admin does not take a block that an ejected host gave to a member that is out of reach", async () => {
   const groups = [[0, 1], [2], [3]];
-  const outcome = await afterForgottenGift({ at: 18_500, fault: { kind: "partition", groups, forMs: 21_500 } });
+  const outcome = await afterForgottenTransfer({ at: 18_500, fault: { kind: "partition", groups, forMs: 21_500 } });
   expect([outcome.violations, outcome.excused]).toEqual([[], {}]);
   expect(outcome).toMatchObject({ answered: 2, faults: { snapshot: 1 }, eventsByName: { "space-taken-over": 2 } });
   expect(outcome.eventsByName).not.toHaveProperty("own-space-lost");
@@ -217,7 +217,7 @@ it("a restored admin does not take a block that an ejected host gave to a member
 
 it("a restored admin takes the addresses of ejected hosts once the member that it waits for is removed too", async () => {
   const fault = { kind: "remove", host: 3, by: 1, afterMs: 0, leaves: false, isAbandoned: true } as const;
-  const outcome = await afterForgottenGift({ at: 18_500, fault });
+  const outcome = await afterForgottenTransfer({ at: 18_500, fault });
   expect(outcome).toMatchObject({ violations: [], eventsByName: { "space-taken-over": 2 } });
 });
 
@@ -275,7 +275,7 @@ it("a node of a cluster resolves the names of other hosts, and starts no named c
 it("a host is not refused an address of a subnet that its owner has just given to a third host", async () => {
   const subnet = { address: range.address + 0xc000, prefixLength: 24 };
   const outcome = await outcomeOf({ hosts: alike(3), healAt: 10_000 }, [
-    // h1 gives h2 a block with the whole subnet. It has just broadcast another record, so the record of the gift waits for a moment.
+    // h1 gives h2 a block with the whole subnet. It has just broadcast another record, so the record of the transfer waits for a moment.
     ...attaches(5_000, 1, 1),
     ...attaches(5_014, 0, 1),
     { at: 5_015, work: { kind: "attach", host: 2, container: "c0", subnet } },

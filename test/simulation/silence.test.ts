@@ -98,7 +98,7 @@ describe("a dead host is noticed", () => {
     world.cut(late.index, founder.index);
     check();
     run(5_000);
-    world.mend(late.index, founder.index);
+    world.repair(late.index, founder.index);
     run(2_500);
     expect([reaches(founder, late), count("down")]).toEqual([true, downs]);
     late.powerCut(false);

@@ -224,7 +224,7 @@ export const stories = {
     { at: 4_000, fault: { kind: "kill", host: 1, forMs: 500 } },
   ]),
   // In the end h1 has used all addresses that it kept, and must get others back from a block that it gave away.
-  "a gift while the admin is down": scenarioOf({ hosts: alike(3, { range: tinyRange }), healAt: 40_000 }, [
+  "a transfer while the admin is down": scenarioOf({ hosts: alike(3, { range: tinyRange }), healAt: 40_000 }, [
     ...attaches(2_000, 1, 1),
     ...attaches(3_000, 0, 15),
     { at: 4_000, fault: { kind: "kill", host: 0, forMs: 36_000 } },

@@ -194,7 +194,7 @@ function afflict(world: World, { links, affliction, forMs }: FaultOf<LinkFaultKi
 function cutFor(world: World, directions: readonly Direction[], forMs: Millis): void {
   for (const [from, to] of directions) world.cut(from, to);
   world.afterUnlessHealed(forMs, () => {
-    for (const [from, to] of directions) world.mend(from, to);
+    for (const [from, to] of directions) world.repair(from, to);
   });
 }
 

@@ -90,7 +90,7 @@ export class Workload {
   }
 
   /**
-   * A restored router may not know that a container has an address. It then claims the address first, as `claimBorne` in
+   * A restored router may not know that a container has an address. It then claims the address first, as `claimInUse` in
    * features/containers/adoption.ts does. If the claim fails, the container gets a second address, which the ledger does not model.
    */
   #afterClaim(piece: ContainerWork, ask: () => void): void {

@@ -210,7 +210,7 @@ export class World {
     this.disturbed();
   }
 
-  mend(from: number, to: number): void {
+  repair(from: number, to: number): void {
     const name = `${from} ${to}`;
     const left = Math.max(0, (this.#cuts.get(name) ?? 0) - 1);
     this.#cuts.set(name, left);
@@ -347,7 +347,7 @@ export class World {
     if (event.name === "connection-up" || event.name === "connection-down") this.linksChangedAt = this.time.now;
     if (event.name === "store-outdated") this.#catchingUp.add(host);
     if ((event.name === "store-confirmed" || event.name === "store-unconfirmed") && this.#catchingUp.delete(host))
-      this.ledger.doubt(host.ipam?.owned ?? []);
+      this.ledger.markUncertain(host.ipam?.owned ?? []);
     if (event.name === "store-unconfirmed") this.excuseForgotten(host);
     if (event.name === "space-donated") {
       const start = parseIpv4(String(event.facts["first"])) as Ipv4;

@@ -29,9 +29,9 @@ export const hourMs = 3_600_000;
  */
 export function flowsText(view: FlowsView, selection: Selection): string {
   const { flows, countedMs } = view;
-  const isJudged = flows.some(({ verdict, policies }) => verdict !== "allowed" || policies.length > 0);
+  const isFiltered = flows.some(({ verdict, policies }) => verdict !== "allowed" || policies.length > 0);
   const rows = [headOf(selection), ...flows.map((flow) => rowOf(flow, selection))];
-  const shown = isJudged ? rows : rows.map((row) => ({ ...row, cells: row.cells.slice(0, -1) }));
+  const shown = isFiltered ? rows : rows.map((row) => ({ ...row, cells: row.cells.slice(0, -1) }));
   const isWholePeriod = countedMs >= (selection.sinceMs ?? hourMs);
   const period = isWholePeriod ? periodText(selection) : `since the router began to count ${duration(countedMs)} ago`;
   const none = `this host's containers had no ${soughtText(selection)} ${period}`;

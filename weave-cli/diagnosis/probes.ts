@@ -28,7 +28,7 @@ export async function announceProbes(all: readonly PacketProbe[]): Promise<void>
 }
 
 /** Announces the probes, and then sends them with `sendProbes`. Use it for probes that may pass a bridge of weave. */
-export const sendAnnouncedProbes: typeof sendProbes = async (probes, patienceMs) => {
+export const sendAnnouncedProbes: typeof sendProbes = async (probes, timeoutMs) => {
   await announceProbes(probes);
-  return sendProbes(probes, patienceMs);
+  return sendProbes(probes, timeoutMs);
 };

@@ -23,7 +23,7 @@ import { firewalldIngress, isObstacle, type Opening, obstacleText, remedyFor } f
 /** The most containers that are probed. Each probe briefly adds a rule that all packets of the host must pass. */
 const containersMax = 32;
 /** How long to wait for the result of a probe. The DNS server of a busy host may be slow. */
-const patienceMs = 3_000;
+const timeoutMs = 3_000;
 /** The port of the Discard Protocol (RFC 863), which the TCP probes use as their destination. */
 const discardPort = 9;
 /** A DNS query with an empty question section. The server refuses it at once, and does not forward it upstream. */
@@ -69,7 +69,7 @@ export async function containerFindings(report: ReportView, range: Cidr): Promis
       ? await routedProbes(probed, range)
       : [...Map.groupBy(probed, subnetKeyOf).values()].flatMap(bridgedProbes)),
   ];
-  const all = await sendAnnouncedProbes(probes, patienceMs);
+  const all = await sendAnnouncedProbes(probes, timeoutMs);
   await deleteMacEntries(firsts.map(({ network }) => ({ kind: "learned", mac: probeMac, device: tapOf(network) })));
   // Ignore the results for containers that have ended while the probes ran.
   const remaining = new Set((await listLinks()).map(({ name }) => name));

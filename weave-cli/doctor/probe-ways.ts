@@ -38,7 +38,7 @@ export interface Way {
 }
 
 const atOnce = 16;
-const patienceSeconds = 1;
+const timeoutSeconds = 1;
 /** The packet sizes to try, in bytes: common MTUs of tunnels and clouds, and the minimum MTU of IPv6. */
 const sizes = [1_492, 1_480, 1_460, 1_450, 1_420, 1_400, 1_350, 1_280];
 
@@ -78,7 +78,7 @@ async function largestTo(address: string, packetBytes: number): Promise<number |
  * because the host may ignore pings.
  */
 async function lossTo(address: string): Promise<number | undefined> {
-  const args = ["-n", "-q", "-c100", "-i0.01", `-W${patienceSeconds}`, address];
+  const args = ["-n", "-q", "-c100", "-i0.01", `-W${timeoutSeconds}`, address];
   const { stdout } = await run("ping", args, { acceptStatus: [0, 1] }).catch(
     fallBackTo({ stdout: "" }, "doctor-cannot-ping"),
   );
@@ -88,7 +88,7 @@ async function lossTo(address: string): Promise<number | undefined> {
 
 async function passes(address: string, bytes: number): Promise<boolean> {
   const payload = bytes - (familyOf(address) === "IPv6" ? 48 : 28);
-  const args = ["-n", "-q", "-c1", `-W${patienceSeconds}`, "-M", "do", "-s", String(payload), address];
+  const args = ["-n", "-q", "-c1", `-W${timeoutSeconds}`, "-M", "do", "-s", String(payload), address];
   return run("ping", args).then(Boolean, () => false);
 }
 
@@ -99,7 +99,7 @@ function dial(host: string, port: number, roundTripMs: number): Promise<WayFacts
       resolve(how);
       socket.destroy();
     };
-    socket.setTimeout(2_000 * patienceSeconds + roundTripMs, () => end("silent"));
+    socket.setTimeout(2_000 * timeoutSeconds + roundTripMs, () => end("silent"));
     socket.once("connect", () => end("open"));
     socket.once("error", ({ code }: NodeJS.ErrnoException) => end(code === "ECONNREFUSED" ? "refused" : "silent"));
   });

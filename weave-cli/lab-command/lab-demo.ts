@@ -46,7 +46,7 @@ interface Round {
 }
 
 const pingEveryMs = 100;
-const patienceMs = 15_000;
+const timeoutMs = 15_000;
 
 /** @throws the errors of `labUp`; LAB_NOT_READY if the containers do not reach each other */
 export async function demonstrate(options: DemoOptions): Promise<void> {
@@ -131,7 +131,7 @@ async function playRound({ name, signal }: Stage, to: string, expected: HostView
   const args = ["-4", "-n", "-c2", `-i${pingEveryMs / 1_000}`, "-w10", to];
   const ping = await withMeshDns({ lab: name, member: "h2c1", command: "ping", args });
   const router = clientOf(hostNamed(await readLab(name), "h2"));
-  const deadline = performance.now() + patienceMs;
+  const deadline = performance.now() + timeoutMs;
   let answers: readonly RegExpExecArray[] = [];
   while (performance.now() < deadline) {
     signal.throwIfAborted();

@@ -13,17 +13,17 @@ import { labError } from "./error.ts";
 
 const name = "\0weave-lab-lock";
 const pollMs = 20;
-const patienceMs = 60_000;
+const timeoutMs = 60_000;
 
 /** Waits for the lock. Disposing of the result releases it. @throws LAB_NOT_READY after a minute */
 export async function takeLock(): Promise<AsyncDisposable> {
-  for (const deadline = performance.now() + patienceMs; performance.now() < deadline; await sleep(pollMs)) {
+  for (const deadline = performance.now() + timeoutMs; performance.now() < deadline; await sleep(pollMs)) {
     const server = await listenIfFree();
     if (server !== undefined) return server;
   }
   throw labError(
     "LAB_NOT_READY",
-    `another weave lab command has held the lock for ${patienceMs / 1_000} s. Try again when it has ended`,
+    `another weave lab command has held the lock for ${timeoutMs / 1_000} s. Try again when it has ended`,
     {
       what: "lock",
     },

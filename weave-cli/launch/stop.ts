@@ -103,5 +103,5 @@ export async function endRunning(ask: (client: WeaveClient) => Promise<unknown>)
 export async function killHungRouter(error: WeaveError): Promise<undefined> {
   const paths = runPaths(process.env);
   if (error.code !== "API_TIMEOUT" || routerPid(paths) === undefined) throw error;
-  await endRouterProcesses(paths, { patienceMs: 0 });
+  await endRouterProcesses(paths, { timeoutMs: 0 });
 }

@@ -158,12 +158,12 @@ function namesText({ domain, listening, failures, upstream, names, approvals }: 
   ]);
   const containerOf = (owner: string, host: string) => (isRuntimeId(owner) && own.get(`${host} ${owner}`)) || owner;
   const rows = names.map(
-    ({ name, network, addresses, owner, host, away, unhealthy, stopping, service, overridden }) => [
+    ({ name, network, addresses, owner, host, offline, unhealthy, stopping, service, overridden }) => [
       `${short(name)}${service ? " (service)" : ""}`,
       ...(hasSeparate ? [network ?? "weave"] : []),
       `${addresses.join(" ") || "(stopped)"}${overridden ? " (overridden)" : ""}`,
       containerOf(owner, host.id),
-      `${host.name}${away ? " (away)" : ""}${unhealthy ? " (unhealthy)" : ""}${stopping ? " (stopping)" : ""}`,
+      `${host.name}${offline ? " (away)" : ""}${unhealthy ? " (unhealthy)" : ""}${stopping ? " (stopping)" : ""}`,
     ],
   );
   return [

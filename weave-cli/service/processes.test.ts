@@ -24,7 +24,7 @@ test("the id of a process that has ended meanwhile is not killed, because anothe
   await start("router/supervisor", paths.supervisorPid, false);
   const router = await start("router/main", paths.routerPid, true);
   using kill = vi.spyOn(process, "kill");
-  await endRouterProcesses(paths, { patienceMs: 2_000 });
+  await endRouterProcesses(paths, { timeoutMs: 2_000 });
   expect(kill.mock.calls.filter(([, signal]) => signal === "SIGKILL")).toEqual([[router, "SIGKILL"]]);
   expect(isAlive(router)).toBe(false);
 });
@@ -34,7 +34,7 @@ test("a router that was asked to end is awaited, although it has removed the fil
   onTestFinished(() => rmSync(paths.directory, { recursive: true }));
   const asked = await start("router/main", paths.routerPid, true);
   rmSync(paths.routerPid);
-  await endRouterProcesses(paths, { patienceMs: 100, exitingPid: asked });
+  await endRouterProcesses(paths, { timeoutMs: 100, exitingPid: asked });
   expect(isAlive(asked)).toBe(false);
 });
 

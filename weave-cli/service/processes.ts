@@ -35,14 +35,14 @@ export function hasLostSupervisor(paths: RunPaths): boolean {
 }
 
 /**
- * Ends the router and its supervisor, and kills them if they take longer than `patienceMs`. Time in which they wait
+ * Ends the router and its supervisor, and kills them if they take longer than `timeoutMs`. Time in which they wait
  * for a CPU does not count. The datapath process continues.
  * @param options.exitingPid a router that is already exiting. It removes its PID file some time before it exits.
  * @throws ROUTER_DOES_NOT_END
  */
 export async function endRouterProcesses(
   paths: RunPaths,
-  { patienceMs = endMsMax, exitingPid }: { patienceMs?: number; exitingPid?: number | undefined } = {},
+  { timeoutMs = endMsMax, exitingPid }: { timeoutMs?: number; exitingPid?: number | undefined } = {},
 ): Promise<void> {
   const supervisor = supervisorPid(paths);
   const pids = [supervisor, routerPid(paths)].filter((pid) => pid !== undefined);
@@ -51,7 +51,7 @@ export async function endRouterProcesses(
   const isExiting = exitingPid !== undefined && !pids.includes(exitingPid) && runs(exitingPid, "router/main");
   // An id is never checked again once its process has ended, because the kernel may give it to another process.
   let hung = isExiting ? [...pids, exitingPid] : pids;
-  await whileProgressing({ pids: () => hung, idleMsMax: patienceMs, cpuMsMax: patienceMs }, () => {
+  await whileProgressing({ pids: () => hung, idleMsMax: timeoutMs, cpuMsMax: timeoutMs }, () => {
     hung = hung.filter(isAlive);
     return hung.length === 0 || undefined;
   });

@@ -84,7 +84,7 @@ async function endRouter(isStuck = false): Promise<void> {
   const paths = runPaths(process.env);
   // Leave a router in the foreground alone, because it belongs to the program that started it.
   if (supervisorPid(paths) !== undefined || hasLostSupervisor(paths))
-    await endRouterProcesses(paths, isStuck ? { patienceMs: 0 } : {});
+    await endRouterProcesses(paths, isStuck ? { timeoutMs: 0 } : {});
   if (isSystemd()) await controlRouterUnit("stop");
 }
 

@@ -125,20 +125,20 @@ async function connect(
   netns: string | undefined,
   to: string,
   { port }: Service,
-  patienceMs: number,
+  timeoutMs: number,
 ): Promise<"answered" | "refused" | "silent"> {
-  const { stdout } = await run(process.execPath, ["-e", connecting, to, String(port), String(patienceMs)], {
+  const { stdout } = await run(process.execPath, ["-e", connecting, to, String(port), String(timeoutMs)], {
     netns,
-    timeoutMs: patienceMs + 10_000,
+    timeoutMs: timeoutMs + 10_000,
   });
   return stdout === "answered" || stdout === "refused" ? stdout : "silent";
 }
 
-async function send(probe: PacketProbe, patienceMs: number): Promise<Attempt> {
+async function send(probe: PacketProbe, timeoutMs: number): Promise<Attempt> {
   try {
     const [{ fate, answer } = {}]: readonly { fate?: Fate; answer?: Fate | undefined }[] = await sendAnnouncedProbes(
       [probe],
-      patienceMs,
+      timeoutMs,
     );
     if (answer?.kind === "passed") return { kind: "answered" };
     const last = answer ?? fate;

@@ -40,7 +40,7 @@ const targetsMax = 16;
  * The timing of the wait for another host's description of itself: its greatest age, the longest wait, and the polling
  * interval. While this host keeps asking, other hosts send a description every second.
  */
-const describedMs = { fresh: 1_500, patience: 3_000, poll: 100 };
+const describedMs = { fresh: 1_500, timeout: 3_000, poll: 100 };
 
 export class Ends {
   readonly #client: WeaveClient;
@@ -116,7 +116,7 @@ export class Ends {
       return { text, addresses: [address], networks: [], isHost: false };
     const { self } = await this.#client.call("GET /v1/map");
     const host = await this.#described(
-      explained.container ? self : (explained.saidUsedBy[0] ?? explained.claims[0])?.id,
+      explained.container ? self : (explained.reportedUsedBy[0] ?? explained.claims[0])?.id,
     );
     const container = host?.containers.find(({ addresses }) => addresses.includes(explained.address));
     const separate = this.#networks.find(
@@ -173,7 +173,7 @@ export class Ends {
   async #described(name: string | undefined): Promise<MapHostView | undefined> {
     if (name === undefined) return undefined;
     for (
-      const deadline = performance.now() + describedMs.patience + this.#roundTripMs;
+      const deadline = performance.now() + describedMs.timeout + this.#roundTripMs;
       ;
       await sleep(describedMs.poll)
     ) {

@@ -16,7 +16,7 @@ constexpr int udpGro = 104;
 // reply, up to 208 KB for each neighbour. This size leaves room for the live neighbours even if several are dead.
 constexpr int socketBufferBytes = 2 << 20;
 // How long a full socket may hold up the thread before a datagram is dropped.
-constexpr timespec sendPatience = {0, 2'000'000};
+constexpr timespec sendTimeout = {0, 2'000'000};
 
 void growBuffer(int fd, int force, int polite) {
   if (setsockopt(fd, SOL_SOCKET, force, &socketBufferBytes, sizeof socketBufferBytes) < 0) {
@@ -152,7 +152,7 @@ bool Udp::sendOnce(const Address &to, bool setsSource, const uint8_t *bytes, siz
   ssize_t sent = sendmsg(fd_, &message, 0);
   if (sent < 0 && (errno == EAGAIN || errno == ENOBUFS)) {
     pollfd ready = {fd_, POLLOUT, 0};
-    ppoll(&ready, 1, &sendPatience, nullptr);  // The sandbox refuses poll().
+    ppoll(&ready, 1, &sendTimeout, nullptr);  // The sandbox refuses poll().
     sent = sendmsg(fd_, &message, 0);
   }
   return sent >= 0;

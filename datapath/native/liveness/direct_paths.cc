@@ -36,7 +36,7 @@ void DirectPaths::sendRequest(Peer &peer) {
     datagrams_.sendHeartbeat(*peer.current, to, heartbeat, heartbeatBytes);
   };
   sendFrom(peer.endpoint.local);
-  if (!path.isInDoubt(now_)) return;
+  if (!path.isSuspect(now_)) return;
   // The path is not alive or is about to fail, so the request is also sent from other source addresses, and the first
   // echo selects the source. On a host with one address the duplicate still helps against loss.
   const bool wasAsked = path.askedAt != 0 && now_ - path.askedAt < keepAliveMax;

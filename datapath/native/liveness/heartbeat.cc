@@ -19,10 +19,10 @@ namespace {
 bool mayBeSlow(const Peer &peer, Micros now) {
   const DirectPath &path = peer.path;
   if (peer.choice.hasRelayAnswerSince(path.unansweredSince)) return false;
-  const bool isAsked = path.askedAt > path.unansweredSince + path.patience();
+  const bool isAsked = path.askedAt > path.unansweredSince + path.replyTimeout();
   if (path.state == PathState::unknown || isAsked) return path.silence(now) < maybeSlowFor;
   // Waits a little beyond the usual timeout, because the peer's next request may be delayed as well.
-  return path.silence(now) + slack < path.silenceMax() + patienceMin;
+  return path.silence(now) + slack < path.silenceMax() + timeoutMin;
 }
 
 // Whether the endpoint still answers the probes that measure path quality (path_comparison.h), although heavy loss has

@@ -22,7 +22,7 @@ constexpr Micros inUseFor = 60_s;
 // For how long a path is probed at the short interval after the router has asked for its state.
 constexpr Micros watchedFor = 3_s;
 // The shortest time after which an unanswered request counts as overdue.
-constexpr Micros patienceMin = 300_ms;
+constexpr Micros timeoutMin = 300_ms;
 constexpr Micros repeatInterval = 100_ms;
 constexpr Micros repeatFor = 700_ms;
 // A path that has been silent for less than this may only have become slow. Traffic leaves such a path only for a path
@@ -49,18 +49,18 @@ struct Liveness {
   Micros lostAt = 0;
   RoundTrip roundTrip;
 
-  // `patience` is the time after which a request is overdue, and `silenceMax` the silence after which the path fails.
-  Micros patience() const { return std::max(patienceMin, roundTrip.timeout()); }
-  Micros silenceMax() const { return std::max(patienceMin, 2 * roundTrip.timeout()) + repeatFor; }
+  // `replyTimeout` is the time after which a request is overdue, and `silenceMax` the silence after which the path fails.
+  Micros replyTimeout() const { return std::max(timeoutMin, roundTrip.timeout()); }
+  Micros silenceMax() const { return std::max(timeoutMin, 2 * roundTrip.timeout()) + repeatFor; }
   Micros silence(Micros now) const { return unansweredSince == 0 ? 0 : now - unansweredSince; }
 
   // Returns the probe interval for a dead path without traffic: an eighth of its silence so far, but at least
   // `idleInterval` and at most `longest`.
   Micros backoff(Micros longest, Micros now) const { return std::clamp(silence(now) / 8, idleInterval, longest); }
 
-  bool isOverdue(Micros now) const { return silence(now) >= patience(); }
+  bool isOverdue(Micros now) const { return silence(now) >= replyTimeout(); }
   bool isRepeating(Micros now) const {
-    return state == PathState::alive && isOverdue(now) && silence(now) < patience() + repeatFor;
+    return state == PathState::alive && isOverdue(now) && silence(now) < replyTimeout() + repeatFor;
   }
   bool isSilent(Micros now) const { return unanswered >= unansweredMin && silence(now) >= silenceMax(); }
   bool isDue(Micros interval, Micros now) const { return now - lastRequest + slack >= interval; }

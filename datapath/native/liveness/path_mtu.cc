@@ -16,12 +16,12 @@ constexpr Micros raiseWaitMin = 5_s;
 constexpr Micros raiseWaitMax = 600_s;
 // The shortest timeout of an MTU probe. It is a little less than a tick, because ticks are 100 ms apart and come a
 // little late.
-constexpr Micros patienceMin = 90_ms;
-constexpr Micros patienceUnknown = 250_ms;
+constexpr Micros timeoutMin = 90_ms;
+constexpr Micros timeoutWithoutRoundTrip = 250_ms;
 
-Micros patienceFor(int64_t roundTrip) {
-  if (roundTrip < 0) return patienceUnknown;
-  return std::max(patienceMin, static_cast<Micros>(roundTrip) * 2 + 20_ms);
+Micros timeoutFor(int64_t roundTrip) {
+  if (roundTrip < 0) return timeoutWithoutRoundTrip;
+  return std::max(timeoutMin, static_cast<Micros>(roundTrip) * 2 + 20_ms);
 }
 
 }  // namespace
@@ -55,7 +55,7 @@ void PathMtu::restart() {
 std::vector<size_t> PathMtu::due(const PathSigns &signs) {
   const Micros now = signs.now;
   if (!round_.sizes.empty()) {
-    if (now - round_.sent < patienceFor(signs.roundTrip)) return {};
+    if (now - round_.sent < timeoutFor(signs.roundTrip)) return {};
     if (round_.tries < (signs.isLossy ? triesMaxWithLoss : triesMax)) return ask(now);
     // A lost probe shows that its size is too large only if the path itself works, that is, if an unpadded heartbeat
     // request has been answered since the probe was sent.

@@ -25,7 +25,7 @@ bool isReplacedBy(const DirectPath &path, const Candidate &candidate, Micros now
   if (path.state == PathState::dead) return path.echoesInRow == 0;
   if (candidate.validatedAt < path.unansweredSince) return false;
   const bool hasMoved = !candidate.address.isTcpFallback && candidate.firstLearnedAt > path.lastEcho;
-  return hasMoved ? path.isInDoubt(now) : path.isSilent(now);
+  return hasMoved ? path.isSuspect(now) : path.isSilent(now);
 }
 
 }  // namespace
@@ -106,7 +106,7 @@ void Endpoints::probeCandidates(Peer &peer) {
 // Our source address changes only if the path is in doubt or we have lost that address. The echo may be a copy that an
 // attacker sent to another of our addresses, so it is no reason to give up a source address that works.
 void Endpoints::confirmSource(Peer &peer, const Address &from) {
-  const bool mayChange = peer.path.isInDoubt(now_) || udp_.hasLost(peer.endpoint.local);
+  const bool mayChange = peer.path.isSuspect(now_) || udp_.hasLost(peer.endpoint.local);
   if (mayChange && from == peer.endpoint) peer.endpoint.local = from.local;
 }
 

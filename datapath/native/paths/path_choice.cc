@@ -38,7 +38,7 @@ constexpr double significance = 3.5;
 constexpr double lostIfUnchanged = 12;
 constexpr unsigned requestsToReturnMax = 300;
 // A challenger's loss rate is computed over at least this many of its latest requests, if its history has that many.
-constexpr unsigned requestsToJudge = 32;
+constexpr unsigned lossSampleMin = 32;
 
 // A smaller difference between the delays of the two directions is ignored, because it may be clock drift.
 constexpr int64_t asymmetryMin = 5_ms;
@@ -213,7 +213,7 @@ size_t PathChoice::mtuBehind(uint32_t relay) const {
   return found == paths_.end() ? PathMtu::base : found->mtu;
 }
 
-void PathChoice::update(Micros now, const PathSituation &situation, const SignsOfRelay &signsOf) {
+void PathChoice::update(Micros now, const PathChoiceInput &situation, const SignsOfRelay &signsOf) {
   needsRelay_ = situation.needsRelay;
   mayDetour_ = situation.mayDetour;
   heartbeatLostAt_ = situation.heartbeatLostAt;
@@ -224,7 +224,7 @@ void PathChoice::update(Micros now, const PathSituation &situation, const SignsO
     updateTolerance(path, now);
     // Unanswered requests from before a pause in the measurements are forgotten, because they say nothing about the
     // present.
-    if (now - path.lastRequest > 2 * std::max(idleInterval, path.patience())) path.unansweredSince = path.unanswered = 0;
+    if (now - path.lastRequest > 2 * std::max(idleInterval, path.replyTimeout())) path.unansweredSince = path.unanswered = 0;
     if (!isUsable(path)) {
       setState(path, PathState::unknown);
     } else if (path.hasFailed(now)) {
@@ -373,7 +373,7 @@ unsigned PathChoice::requestsNeeded(const Path &challenger) const {
 // have answered at least once.
 PathChoice::Pair PathChoice::compare(const Path &challenger, const Path &inUse, Evidence evidence, Micros now) const {
   Pair pair = {measureOf(challenger), measureOf(inUse)};
-  double challengerLoss = challenger.history.loss(0, std::max(requestsNeeded(challenger), requestsToJudge)).share();
+  double challengerLoss = challenger.history.loss(0, std::max(requestsNeeded(challenger), lossSampleMin)).share();
   if (evidence == Evidence::suspected) {
     challengerLoss = std::min(challengerLoss, challenger.history.loss(0, requestsToSuspectRecovery).share());
   }

@@ -91,7 +91,7 @@ struct Path : Liveness {
 };
 
 // The state of the peer's direct path and traffic, as the input of one tick.
-struct PathSituation {
+struct PathChoiceInput {
   // The address of the direct path while the peer answers there by UDP, else null.
   const Address *endpoint = nullptr;
   // True if the direct path does not work, or is about to fail.
@@ -145,7 +145,7 @@ class PathChoice {
 
   // --- Call these three every tick, in this order, while there is traffic with the peer
   // Detects which paths have failed, and determines which path is in use.
-  void update(Micros now, const PathSituation &situation, const SignsOfRelay &signsOf);
+  void update(Micros now, const PathChoiceInput &situation, const SignsOfRelay &signsOf);
   // Returns the measurement requests to send now. Their `path` pointers are valid until the set of paths changes.
   std::vector<Measurement> due(Micros now);
   // Moves the traffic to a challenger that has won, if any. Returns the new path if it is direct, and otherwise null.
@@ -186,7 +186,7 @@ class PathChoice {
 
   // All paths to the peer: first the relays, in the router's order of preference, then the direct paths.
   std::vector<Path> paths_;
-  // These fields are copied from the `PathSituation` of the last tick.
+  // These fields are copied from the `PathChoiceInput` of the last tick.
   bool needsRelay_ = false;
   bool mayDetour_ = true;
   Micros heartbeatLostAt_ = 0;

@@ -94,8 +94,8 @@ void Forwarder::forwardGroupFrame(uint16_t network, const uint8_t *body, size_t 
   multicast_.send(network, body, length);
 }
 
-void Forwarder::repeatSolicitations(bool hasWayChanged) {
-  for (const Solicitation *solicitation : solicitations_.due(hasWayChanged)) {
+void Forwarder::repeatSolicitations(bool hasPathChanged) {
+  for (const Solicitation *solicitation : solicitations_.due(hasPathChanged)) {
     const std::vector<uint32_t> &users = ownership_.usersOf(solicitation->target);
     if (users.size() > 2 &&
         !flooder_.admitsCopies(solicitation->source, solicitation->body.size(), users.size(), monotonicMicros()))

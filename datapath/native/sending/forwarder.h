@@ -32,8 +32,8 @@ class Forwarder {
   // Forwards a frame that is contiguous in memory. `body` is the body header, then the frame (wire.h).
   void forward(uint16_t network, uint8_t *body, size_t length);
   // Repeats unanswered ARP requests and neighbour solicitations, to the hosts that now own their target addresses. If a
-  // path or a table has changed (`hasWayChanged`), all are repeated, and otherwise only those that are due.
-  void repeatSolicitations(bool hasWayChanged);
+  // path or a table has changed (`hasPathChanged`), all are repeated, and otherwise only those that are due.
+  void repeatSolicitations(bool hasPathChanged);
   // Resets the per-second limit of ICMP errors.
   void beginSecond() { tooBigAnswers_ = 0; }
 

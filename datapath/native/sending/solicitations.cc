@@ -27,11 +27,11 @@ void Solicitations::answered(uint16_t network, uint32_t target, const uint8_t *r
   remove(network, load16(reply + 12), loadMac(reply), target);
 }
 
-std::vector<const Solicitation *> Solicitations::due(bool hasWayChanged) {
+std::vector<const Solicitation *> Solicitations::due(bool hasPathChanged) {
   while (!waiting_.empty() && now_ - waiting_.front().since >= lifetime) waiting_.pop_front();
   std::vector<const Solicitation *> found;
   for (Solicitation &solicitation : waiting_) {
-    if (hasWayChanged || now_ >= solicitation.repeatAt) found.push_back(&solicitation);
+    if (hasPathChanged || now_ >= solicitation.repeatAt) found.push_back(&solicitation);
     if (now_ >= solicitation.repeatAt) solicitation.repeatAt += solicitation.repeatAt - solicitation.since + firstWait;
   }
   return found;

@@ -31,8 +31,8 @@ class Solicitations {
   // Forgets the solicitation for `target` that the frame `reply` answers.
   void answered(uint16_t network, uint32_t target, const uint8_t *reply);
   // Returns the solicitations to repeat now: each after 100, 300 and 700 ms, or all of them if a path or table has
-  // changed (`hasWayChanged`). The pointers are valid until the next call of any method.
-  std::vector<const Solicitation *> due(bool hasWayChanged);
+  // changed (`hasPathChanged`). The pointers are valid until the next call of any method.
+  std::vector<const Solicitation *> due(bool hasPathChanged);
   bool isEmpty() const { return waiting_.empty(); }
 
  private:

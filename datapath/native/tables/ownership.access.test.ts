@@ -2,7 +2,7 @@
 import { testVariants } from "../../../base/testing/variants.ts";
 import { loadHooks } from "../../testing/hooks.ts";
 
-const addon = loadHooks() as { judgeFrame(rows: readonly number[], frame: readonly number[]): [number, number] };
+const addon = loadHooks() as { checkFrame(rows: readonly number[], frame: readonly number[]): [number, number] };
 
 const [robot, gateway] = [0, 1];
 const kinds = { data: 1, solicitation: 2 };
@@ -37,7 +37,7 @@ const frame = {
 };
 
 function verdictOn(facts: typeof frame): string {
-  const [forged, isClosed] = addon.judgeFrame(rows, Object.values(facts));
+  const [forged, isClosed] = addon.checkFrame(rows, Object.values(facts));
   return forged !== 0 ? "forged" : isClosed ? "closed" : "passes";
 }
 

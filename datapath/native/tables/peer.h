@@ -49,7 +49,7 @@ struct DirectPath : Liveness {
   Micros watchedAt = 0;
 
   // Whether the path is not alive or is about to fail. Requests then also try our other addresses as their source.
-  bool isInDoubt(Micros now) const { return state != PathState::alive || (isOverdue(now) && unanswered >= unansweredMin); }
+  bool isSuspect(Micros now) const { return state != PathState::alive || (isOverdue(now) && unanswered >= unansweredMin); }
   bool isInUse(Micros now) const { return lastUse != 0 && now - lastUse < inUseFor; }
   bool isProbedQuickly(Micros now) const {
     return (lastUse != 0 && now - lastUse < probedQuicklyFor) || (watchedAt != 0 && now - watchedAt < watchedFor);

@@ -186,9 +186,9 @@ napi_value readFrame(napi_env env, const Values &values) {
                          found.destination, found.needsSender() ? 1UL : 0UL});
 }
 
-// judgeFrame([list, first, last, host] ..., [host, kind, source, advertised, source MAC, destination, outside source, outside
+// checkFrame([list, first, last, host] ..., [host, kind, source, advertised, source MAC, destination, outside source, outside
 // destination]): [its forged address or 0, 1 if it uses a closed route]. Lists count in the order of their fields in `Ownership`.
-napi_value judgeFrame(napi_env env, const Values &values) {
+napi_value checkFrame(napi_env env, const Values &values) {
   const std::vector<uint32_t> rows = numbersOf(env, values.at(0));
   const std::vector<uint32_t> fields = numbersOf(env, values.at(1));
   Ownership table;
@@ -392,7 +392,7 @@ NAPI_MODULE_INIT() {
   define<mtuRefused, 1>(env, exports, "mtuRefused");
   define<mtuFound, 0>(env, exports, "mtuFound");
   define<readFrame, 1>(env, exports, "readFrame");
-  define<judgeFrame, 2>(env, exports, "judgeFrame");
+  define<checkFrame, 2>(env, exports, "checkFrame");
   define<learnMacs, 1>(env, exports, "learnMacs");
   define<followGroup, 1>(env, exports, "followGroup");
   define<queueFrames, 1>(env, exports, "queueFrames");

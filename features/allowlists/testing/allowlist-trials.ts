@@ -344,7 +344,7 @@ export const allowlistSetUps: readonly SetUp[] = [
       ...families.flatMap(labelledTrialsIn),
       ...onLink,
     ]),
-    isJudged: (rule) => !forgetting.includes(rule) && !other.chains.some(({ rules }) => rules.includes(rule)),
+    isFiltered: (rule) => !forgetting.includes(rule) && !other.chains.some(({ rules }) => rules.includes(rule)),
   },
   setUpOf("a container with an allowlist", container, [resolverTable, martiansTable, interfaceTable([101])], inside),
 ];

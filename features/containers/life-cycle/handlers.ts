@@ -10,7 +10,7 @@ import { atMost } from "../../../host/serialize.ts";
 import type { FeatureContext } from "../../feature.ts";
 import type { Networks } from "../../networks/host-networks.ts";
 import { granted, heldBy } from "../address-requests.ts";
-import { type Adoption, claimBorne } from "../adoption.ts";
+import { type Adoption, claimInUse } from "../adoption.ts";
 import { declareClosedPorts } from "../closed-ports.ts";
 import type { ContainerKernel } from "../container-kernel.ts";
 import { assertOwnMacs, chosenMac, macFor } from "../container-mac.ts";
@@ -31,7 +31,7 @@ interface HandlerDeps extends FeatureContext {
   readonly names: Pick<ContainerNames, "ofSettings">;
   readonly networks: Pick<Networks, "usedHere">;
   readonly adoption: Pick<Adoption, "forget">;
-  readonly namespaces: Pick<Namespaces, "reconcile" | "doubt">;
+  readonly namespaces: Pick<Namespaces, "reconcile" | "invalidate">;
   readonly containerKernel: ContainerKernel;
   readonly randomMac: () => string;
   readonly refresh: EffectHandlers["refresh"];
@@ -72,7 +72,7 @@ function addressHandlers(deps: HandlerDeps) {
       if (existing !== undefined) assertSameNetwork(existing, network);
       for (const requested of existing === undefined ? joining.addressRequests : [])
         assertOutsideOthers(network, requestIn(network, requested), networks.usedHere());
-      await claimBorne(deps, owner, existing?.addresses ?? [], signal);
+      await claimInUse(deps, owner, existing?.addresses ?? [], signal);
       return heldBy(request, owner);
     },
     allocate: ([owner, requested, leaseKey], signal) => granted(request, owner, requested, signal, leaseKey),
@@ -120,7 +120,7 @@ function interfaceHandlers(deps: HandlerDeps) {
       const request = { ...extras, containerId, interface: name, network, addresses, ipv6, mac, allowed };
       const attached = table.all().flatMap((listed) => (listed.hostInterface === port ? (before ?? []) : listed));
       // A repeated attach deletes routes inside the container, so the declared state must be written again.
-      if (before !== undefined) namespaces.doubt(port);
+      if (before !== undefined) namespaces.invalidate(port);
       const made = await limited(() =>
         kernel.attachContainer(deps.spoofing, { ...request, netns, mtu, gateway }, attached),
       );

@@ -64,6 +64,6 @@ const heartbeats = trials("a heartbeat", { ...heartbeat, after: [{ ...silence, t
 export const sandboxSetUps: readonly SetUp[] = [
   {
     ...setUpOf("a container's queries", layout, [table], [...all, ...heartbeats]),
-    isJudged: (rule) => rule !== silencing,
+    isFiltered: (rule) => rule !== silencing,
   },
 ];

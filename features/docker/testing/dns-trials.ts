@@ -83,4 +83,4 @@ const toAnyServer = [
 export const dockerDnsSetUps: readonly SetUp[] = [
   setUpOf("Docker's queries", layout, [table], all),
   setUpOf("Docker's queries on a host without name servers", layout, [withoutServers], toAnyServer),
-].map((setUp) => ({ ...setUp, isJudged: (rule) => !repeated.has(rule) }));
+].map((setUp) => ({ ...setUp, isFiltered: (rule) => !repeated.has(rule) }));

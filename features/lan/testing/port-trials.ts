@@ -180,7 +180,7 @@ function setUp(name: string, sharesDhcp: boolean, isOpen: boolean): SetUp {
   return {
     name,
     tables: [table],
-    isJudged: (rule) => !ofHellos.includes(rule),
+    isFiltered: (rule) => !ofHellos.includes(rule),
     trials: isOpen ? whileOpen : whileClosed,
     open: () => packetBench(layout, [{ ...table, sets }]),
   };

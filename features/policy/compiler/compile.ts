@@ -50,14 +50,14 @@ export class Compiler {
   readonly #directions = new Map<Direction, DirectionRules>();
   #from: Pick<Cluster, "here" | "policies" | "namespaces" | "egressAddresses" | "unidentified"> | undefined;
   #known = new WeakMap<Pod, Subjects>();
-  #isolated = isolatedOf({ egress: [], ingress: [] }, { judgesHost: false, egressAddresses: [] });
+  #isolated = isolatedOf({ egress: [], ingress: [] }, { appliesToHost: false, egressAddresses: [] });
   readonly #costly = new CostlyNamespaces();
   /** The work since the namespaces were last measured. */
   readonly #work = new Work(Number.POSITIVE_INFINITY);
 
   compile(cluster: Cluster): Compiled {
     // Only admins write the mesh's policies.
-    if (cluster.judgesHost) return this.#compile(cluster);
+    if (cluster.appliesToHost) return this.#compile(cluster);
     // The work adds up over compilations, because a namespace can also grow in small steps.
     if (this.#work.steps <= unmeasuredStepsMax)
       try {
@@ -80,10 +80,10 @@ export class Compiler {
     const rules = new Map<string, RuleGroup>();
     // Without isolated pods there are no rules, so packets cost nothing.
     if (subjects.egress.length + subjects.ingress.length > 0) {
-      rules.set("frame", this.#frames[cluster.judgesHost ? "mesh" : "kubernetes"]).set("subjects", ruleGroup);
-      if (cluster.judgesHost) rules.set(fromHost, fromHostRules);
+      rules.set("frame", this.#frames[cluster.appliesToHost ? "mesh" : "kubernetes"]).set("subjects", ruleGroup);
+      if (cluster.appliesToHost) rules.set(fromHost, fromHostRules);
       if (hostRules !== undefined) rules.set(toHost, hostRules);
-      const resolved = cluster.judgesHost ? resolvedSets(subjects.egress, cluster.resolved) : undefined;
+      const resolved = cluster.appliesToHost ? resolvedSets(subjects.egress, cluster.resolved) : undefined;
       if (resolved !== undefined) rules.set("resolved", resolved);
       for (const direction of directions)
         this.#createDirectionRules(direction, subjects, cluster).compile(cluster, rules);
@@ -92,18 +92,18 @@ export class Compiler {
   }
 
   #isolatedIn(cluster: Cluster): Isolated {
-    const { here, policies, namespaces, judgesHost, egressAddresses, unidentified = none } = cluster;
+    const { here, policies, namespaces, appliesToHost, egressAddresses, unidentified = none } = cluster;
     const from = this.#from;
     if (policies !== from?.policies || namespaces !== from.namespaces) this.#known = new WeakMap();
     else if (here === from.here && egressAddresses === from.egressAddresses && unidentified === from.unidentified)
       return this.#isolated;
     const selected = subjectsOf({ here, policies, namespaces }, this.#known);
-    const subjects = judgesHost
+    const subjects = appliesToHost
       ? withContested(selected)
       : withUnidentified(this.#costly.cut(selected, cluster), cluster);
     const isAsBefore = (direction: Direction) => areSame(subjects[direction], this.#isolated.subjects[direction]);
     if (egressAddresses !== from?.egressAddresses || !directions.every(isAsBefore))
-      this.#isolated = isolatedOf(subjects, { judgesHost, egressAddresses });
+      this.#isolated = isolatedOf(subjects, { appliesToHost, egressAddresses });
     this.#from = { here, policies, namespaces, egressAddresses, unidentified };
     return this.#isolated;
   }
@@ -124,20 +124,22 @@ export class Compiler {
 
 function isolatedOf(
   subjects: Subjects,
-  { judgesHost, egressAddresses }: Pick<Cluster, "judgesHost" | "egressAddresses">,
+  { appliesToHost, egressAddresses }: Pick<Cluster, "appliesToHost" | "egressAddresses">,
 ): Isolated {
   const denies = ({ rules }: PolicySubject) => rules.some(({ action }) => action === "Deny");
   const refuses = (subject: PolicySubject) => denies(subject) || !subject.rules.includes(byDefault);
   const refusing = (direction: Direction) =>
     new Set(ipFamilies.flatMap((family) => addressesOf(subjects[direction].filter(refuses), family)));
-  const senders = subjects.egress.filter(judgesHost ? refuses : denies);
+  const senders = subjects.egress.filter(appliesToHost ? refuses : denies);
   const sendersOf = (family: IpFamily) => setOf(addressType[family], addressesOf(senders, family));
   const cut = directions.flatMap((direction) => subjects[direction].filter(({ isCut }) => isCut));
   let hostRules: RuleGroup | undefined;
-  if (senders.length > 0) hostRules = judgesHost ? toHostRules : buildToNodeRules(sendersOf);
+  if (senders.length > 0) hostRules = appliesToHost ? toHostRules : buildToNodeRules(sendersOf);
   return {
     subjects,
-    ruleGroup: { tables: [...subjectTables(subjects), ...(judgesHost ? dockerTables(subjects, egressAddresses) : [])] },
+    ruleGroup: {
+      tables: [...subjectTables(subjects), ...(appliesToHost ? dockerTables(subjects, egressAddresses) : [])],
+    },
     hostRules,
     closed: refusing("ingress"),
     restricted: refusing("egress"),

@@ -29,15 +29,15 @@ import { stepsOf, type Work } from "./work.ts";
 type Place = BlockInterval | undefined;
 
 /** The result of classifying one group of pods as peers: the chains to which their addresses lead. */
-interface Judged {
+interface ClassifiedGroup {
   readonly group: PodGroup;
   readonly shared: PodGroups["shared"];
   /** The identity of the pods as peers. Undefined if no rule matches them. */
   readonly peer: PeerIdentity | undefined;
-  readonly by: Readonly<Record<IpFamily, JudgedAddresses>>;
+  readonly by: Readonly<Record<IpFamily, ClassifiedAddresses>>;
 }
 
-interface JudgedAddresses {
+interface ClassifiedAddresses {
   /** The intervals of IP blocks in which the group's addresses lie. Nearly always the list has one item. */
   readonly places: readonly Place[];
   /**
@@ -52,7 +52,7 @@ interface JudgedAddresses {
   readonly part: VerdictMapPart | undefined;
 }
 
-const unjudged: JudgedAddresses = { places: [], verdict: undefined, part: undefined };
+const unclassified: ClassifiedAddresses = { places: [], verdict: undefined, part: undefined };
 
 export class DirectionRules {
   readonly #direction: Direction;
@@ -79,7 +79,7 @@ export class DirectionRules {
    * The classification of each pod group from the last `compile`, in the groups' order. At first it is the list of the
    * object that this one replaces.
    */
-  readonly #judged: Judged[];
+  readonly #classified: ClassifiedGroup[];
   #isNew = true;
   /**
    * The classes that are in use, and their nftables rules. Adding or removing a pod of an existing class changes
@@ -101,7 +101,7 @@ export class DirectionRules {
     this.#direction = direction;
     this.#subjects = subjects;
     this.#namespaces = namespaces;
-    this.#judged = before === undefined || before.#isNew ? [] : before.#judged;
+    this.#classified = before === undefined || before.#isNew ? [] : before.#classified;
     const groupsBefore = before === undefined ? undefined : before.#subjectGroups;
     const identitiesBefore = before === undefined ? undefined : before.#identities;
     const classesBefore = before === undefined ? undefined : before.#classes;
@@ -153,8 +153,8 @@ export class DirectionRules {
     use(this.#anyone);
     for (const { of } of this.#placed.values()) use(of);
     const parts: Record<IpFamily, VerdictMapPart[]> = { IPv4: [], IPv6: [] };
-    this.#judgeAll(podGroups);
-    for (const { peer, by } of this.#judged) {
+    this.#classifyAll(podGroups);
+    for (const { peer, by } of this.#classified) {
       if (peer === undefined) continue;
       for (const family of ipFamilies) {
         const { places, part } = by[family];
@@ -163,7 +163,7 @@ export class DirectionRules {
       }
     }
     if (podGroups.shared.size > 0) {
-      const shared = this.#judgeShared(pods.values(), podGroups.shared, use);
+      const shared = this.#classifyShared(pods.values(), podGroups.shared, use);
       for (const family of ipFamilies) parts[family].push(shared[family]);
     }
     if (used.size !== this.#used.classes.size || !used.isSubsetOf(this.#used.classes))
@@ -197,19 +197,19 @@ export class DirectionRules {
    * Updates the classification of each pod group. Nearly all results are reused, because usually only one of thousands
    * of pods has changed.
    */
-  #judgeAll({ all, shared }: PodGroups): void {
-    const judged = this.#judged;
-    judged.length = Math.min(judged.length, all.length);
+  #classifyAll({ all, shared }: PodGroups): void {
+    const classified = this.#classified;
+    classified.length = Math.min(classified.length, all.length);
     all.forEach((group, at) => {
-      const before = judged[at];
+      const before = classified[at];
       const isSame = before?.group === group && before.shared === shared;
-      if (!isSame || (this.#isNew && !this.#isStillSo(before))) judged[at] = this.#judge(group, shared);
+      if (!isSame || (this.#isNew && !this.#isStillSo(before))) classified[at] = this.#classify(group, shared);
     });
     this.#isNew = false;
   }
 
   /** Whether a pod group's classification under the previous rules is still correct under the new rules. */
-  #isStillSo({ group, peer, by }: Judged): boolean {
+  #isStillSo({ group, peer, by }: ClassifiedGroup): boolean {
     if (ipFamilies.every((family) => group.span(family) === null)) return true;
     if (!this.#identities.isAsBefore(group.any)) return false;
     const isStill = (family: IpFamily) => {
@@ -223,17 +223,18 @@ export class DirectionRules {
     return isStill("IPv4") && isStill("IPv6");
   }
 
-  #judge(group: PodGroup, shared: PodGroups["shared"]): Judged {
+  #classify(group: PodGroup, shared: PodGroups["shared"]): ClassifiedGroup {
     // Pods without an address are no peers, and the capacity of the nodes does not bound their number.
     const hasAddress = ipFamilies.some((family) => group.span(family) !== null);
     const peer = hasAddress ? this.#identities.of(group.any) : undefined;
-    const judgeIn = (family: IpFamily) => (peer === undefined ? unjudged : this.#judgeIn(family, peer, group, shared));
-    return { group, shared, peer, by: { IPv4: judgeIn("IPv4"), IPv6: judgeIn("IPv6") } };
+    const classifyIn = (family: IpFamily) =>
+      peer === undefined ? unclassified : this.#classifyIn(family, peer, group, shared);
+    return { group, shared, peer, by: { IPv4: classifyIn("IPv4"), IPv6: classifyIn("IPv6") } };
   }
 
-  #judgeIn(family: IpFamily, peer: PeerIdentity, group: PodGroup, shared: PodGroups["shared"]): JudgedAddresses {
+  #classifyIn(family: IpFamily, peer: PeerIdentity, group: PodGroup, shared: PodGroups["shared"]): ClassifiedAddresses {
     const place = this.#placeOf(family, group);
-    if (place === "none") return unjudged;
+    if (place === "none") return unclassified;
     if (place !== "several") {
       const verdict = this.#verdictOf(peer, place);
       const part = verdict === undefined ? undefined : group.part(this.#direction, family, verdict, shared);
@@ -264,7 +265,7 @@ export class DirectionRules {
    * Computes the verdicts for addresses that several pods claim. The last pod wins. Pods of other policy domains come
    * last, because the address ring proves that their hosts own these addresses.
    */
-  #judgeShared(
+  #classifyShared(
     pods: Iterable<Pod>,
     shared: PodGroups["shared"],
     use: (peerClass: PeerClass) => void,

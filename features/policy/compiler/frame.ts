@@ -175,13 +175,13 @@ const resolverQueries: Chain = ipFamilies.map((family) => [
 /**
  * Builds the fixed chains. They lead to the chains `egress_peers` and `ingress_peers`, which decide on the new
  * connections of selected pods (`direction-rules.ts`).
- * @param judgesHost whether policies also apply to traffic with the host itself, as they do outside Kubernetes
+ * @param appliesToHost whether policies also apply to traffic with the host itself, as they do outside Kubernetes
  */
-export function buildFrame(judgesHost: boolean): RuleGroup {
+export function buildFrame(appliesToHost: boolean): RuleGroup {
   const subjects = (direction: Direction, subject: "client" | "server"): readonly [string, Chain] => [
     direction,
     [
-      ...(judgesHost && direction === "egress" ? resolverQueries : []),
+      ...(appliesToHost && direction === "egress" ? resolverQueries : []),
       ...ipFamilies.map((family) => [
         match(addressOf(subject, family), "==", set(`${direction}_subjects${setSuffixes[family]}`)),
         goto(`${direction}_peers`),
@@ -189,14 +189,14 @@ export function buildFrame(judgesHost: boolean): RuleGroup {
     ],
   ];
   const unlessEgressAddress = (field: `${"ip" | "ip6"} ${"saddr" | "daddr"}`) =>
-    judgesHost ? [match(field, "!=", set(field.startsWith("ip6") ? "docker_egress6" : "docker_egress4"))] : [];
+    appliesToHost ? [match(field, "!=", set(field.startsWith("ip6") ? "docker_egress6" : "docker_egress4"))] : [];
   const chains: RuleGroup["chains"] = [
     [
       start,
       [
-        ...(judgesHost ? meshOpening : alwaysAccepted),
+        ...(appliesToHost ? meshOpening : alwaysAccepted),
         // A packet to `clientDevice` passes here again with a new source (anonymous-client.ts), and is checked then.
-        ...(judgesHost ? [] : [[match("oifname", "==", clientDevice), accept]]),
+        ...(appliesToHost ? [] : [[match("oifname", "==", clientDevice), accept]]),
         [match("iifname", "!=", anyBridge), jump("outside")],
         [match("ct state", "==", ["invalid", "untracked"]), goto("unknown")],
         ...toItself,
@@ -244,10 +244,10 @@ export function buildFrame(judgesHost: boolean): RuleGroup {
     subjects("ingress", "server"),
     // In Kubernetes, an unmatched packet to the node itself is not denied. It is recognized by having no outgoing
     // interface.
-    [unmatched.egress, [[...(judgesHost ? [] : [match("meta oif", "!=", 0)]), goto("denied_egress")]]],
+    [unmatched.egress, [[...(appliesToHost ? [] : [match("meta oif", "!=", 0)]), goto("denied_egress")]]],
     ["denied_egress", [[drop("policy_egress")]]],
     ["denied_ingress", [[drop("policy_ingress")]]],
-    ...(judgesHost ? meshChains : []),
+    ...(appliesToHost ? meshChains : []),
   ];
   return { chains };
 }
@@ -257,13 +257,13 @@ export function buildFrame(judgesHost: boolean): RuleGroup {
  * @param senders returns the set of the addresses of pods that have a Deny rule for egress
  */
 export function buildToNodeRules(senders: (family: IpFamily) => PolicySet): RuleGroup {
-  const judged = ipFamilies.map((family) => [
+  const classified = ipFamilies.map((family) => [
     match(addressOf("client", family), "==", set(`${toHost}${setSuffixes[family]}`)),
     goto("egress_peers"),
   ]);
   return {
     tables: ipFamilies.map((family) => [`${toHost}${setSuffixes[family]}`, senders(family)] as const),
-    chains: [[toHost, [...alwaysAccepted, ...judged]]],
+    chains: [[toHost, [...alwaysAccepted, ...classified]]],
   };
 }
 

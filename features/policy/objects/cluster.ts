@@ -18,7 +18,7 @@ export interface Cluster {
    * Whether policies apply between this host and its own pods. Kubernetes exempts that traffic, for the kubelet's
    * probes.
    */
-  readonly judgesHost: boolean;
+  readonly appliesToHost: boolean;
   /** The CIDRs from which pods get their addresses. */
   readonly podRanges: readonly string[];
   /** The addresses of this host's pods on Docker's egress interface. Every change creates a new array. */

@@ -84,7 +84,7 @@ export class Objects implements Cluster {
     this.#source = source;
   }
 
-  get judgesHost(): boolean {
+  get appliesToHost(): boolean {
     return this.#source === "mesh";
   }
 

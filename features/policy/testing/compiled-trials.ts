@@ -302,7 +302,7 @@ function olderTrials(family: 0 | 1, isMesh: boolean): readonly Trial[] {
         fate: isEnded ? "dropped" : fate,
       };
     });
-  const unjudged = (source: string, target: string): Packet => ({
+  const unfiltered = (source: string, target: string): Packet => ({
     ...fromHost,
     mark: byEth1,
     source,
@@ -317,7 +317,12 @@ function olderTrials(family: 0 | 1, isMesh: boolean): readonly Trial[] {
     quotes: request,
   });
   const toOwnHost = { ...toHost, from: "eth0" };
-  const segment: Packet = { ...unjudged(at("other"), at("closed")), protocol: "tcp", tcpFlags: ack, sourcePort: older };
+  const segment: Packet = {
+    ...unfiltered(at("other"), at("closed")),
+    protocol: "tcp",
+    tcpFlags: ack,
+    sourcePort: older,
+  };
   const data: Packet = { ...byPods("tap")(segment), protocol: "tcp", tcpFlags: ack };
   const reset: Packet = { ...data, tcpFlags: rst | ack };
   return [
@@ -331,8 +336,8 @@ function olderTrials(family: 0 | 1, isMesh: boolean): readonly Trial[] {
     ...answered("the host answers a pod", toOwnHost, (request) => replyTo(request, "host"), "pods"),
     ...answered("the host reports an error", toOwnHost, refusal, "pods", true),
     ...answered("a pod answers the host", { ...fromHost, mark: byEth1 }, byPods("host"), "host"),
-    ...answered("a pod answers a forbidden client", unjudged(at("other"), at("closed")), byPods("tap"), "tap"),
-    ...answered("a pod answers a restricted client", unjudged(at("restricted"), at("open")), byPods("tap"), "tap"),
+    ...answered("a pod answers a forbidden client", unfiltered(at("other"), at("closed")), byPods("tap"), "tap"),
+    ...answered("a pod answers a restricted client", unfiltered(at("restricted"), at("open")), byPods("tap"), "tap"),
     ...answered("a pod answers an allowed client", call, (request) => back(request, "tap"), "tap", true),
     ...answered("a pod answers itself", { ...call, source: at("closed") }, byPods("tap"), "tap", true),
     ...trials(

@@ -10,7 +10,7 @@ export function memoryPolicyPlatform(enforce: (table: PolicyTable, rules: RuleSe
     createEnforcement: (table) => ({
       enforce: (rules) => enforce(table, rules),
       align: nothing,
-      doubt: nothing,
+      invalidate: nothing,
       counts: async () => new Map(),
     }),
     trackEstablished: () => ({ adopt: nothing, endForbidden: nothing, close() {} }),

@@ -139,7 +139,7 @@ function setUpOf(protocol: Ports["protocol"], failed?: string): SetUp {
   return {
     name: `a ${protocol} port that two hosts publish${failed ? `, of which the ${failed} has failed` : ""}`,
     tables: state.tables ?? [],
-    isJudged: (rule) =>
+    isFiltered: (rule) =>
       rule.some((statement) => "refuse" in statement || ("match" in statement && statement.match === "ether saddr")),
     trials: both.flatMap((own) => trialsOf(own, protocol, failed)),
     async open() {

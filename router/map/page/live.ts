@@ -23,7 +23,7 @@ const meshPaceMs = 2_000;
 /** Added to the polling interval for each host, so that a mesh of 300 hosts is polled only every 5 s. */
 const meshPaceMsEach = 10;
 const retryMs = 1_000;
-const patienceMs = 10_000;
+const timeoutMs = 10_000;
 
 /**
  * The key in `localStorage` of the secret that a session needs in addition to its cookie. Browsers share a cookie with
@@ -78,7 +78,7 @@ async function askMesh(): Promise<number> {
 
 async function ask<Answer>(path: string): Promise<Answer> {
   const headers = { authorization: `Bearer ${localStorage.getItem(wordKey)}` };
-  const response = await fetch(path, { signal: AbortSignal.timeout(patienceMs), headers });
+  const response = await fetch(path, { signal: AbortSignal.timeout(timeoutMs), headers });
   if (!response.ok) throw new Error(await response.text(), { cause: response.status });
   return (await response.json()) as Answer;
 }

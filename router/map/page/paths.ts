@@ -29,7 +29,7 @@ export interface Path extends MapPathView {
  * The loss ratio from which a path counts as lossy. A healthy but busy link loses up to this much at times, and a
  * higher loss slows connections down.
  */
-const lossFelt = 0.01;
+const lossyRatio = 0.01;
 
 export function isDown({ downSince }: MapHostView): boolean {
   return downSince !== null;
@@ -73,7 +73,7 @@ function toneOf({ path, loss, encrypted }: MapPathView): Tone {
   if (path === "none") return "cut";
   // For a relayed or TCP path, the missing direct path matters more than any packet loss.
   if (path === "relay" || path === "tcp") return path;
-  if ((loss ?? 0) >= lossFelt) return "lossy";
+  if ((loss ?? 0) >= lossyRatio) return "lossy";
   if (path === "idle") return path;
   return encrypted ? "direct" : "plain";
 }

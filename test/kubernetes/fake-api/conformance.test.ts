@@ -14,7 +14,7 @@ import { startApiServer, type TestApiServer } from "./api-server.ts";
 
 const real = process.env["WEAVE_TEST_API_SERVER"];
 const collection = "/api/v1/namespaces/default/configmaps";
-const patienceMs = 15_000;
+const timeoutMs = 15_000;
 
 let ours: TestApiServer | undefined;
 let url: string;
@@ -93,7 +93,7 @@ function startFollowing(): View {
 }
 
 async function eventually(what: string, holds: () => boolean): Promise<void> {
-  for (const deadline = performance.now() + patienceMs; !holds(); await sleep(10))
+  for (const deadline = performance.now() + timeoutMs; !holds(); await sleep(10))
     if (performance.now() > deadline) throw new Error(`waited in vain for ${what}`);
 }
 

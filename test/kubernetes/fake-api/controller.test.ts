@@ -57,7 +57,7 @@ function storeSecret(text: string) {
 const reported = (text: string, times = 1) =>
   vi.waitUntil(() => events.filter((one) => one.includes(text)).length >= times, { timeout: 20_000 });
 const published = () => (api.store.get(configMap)["data"] as { readonly join?: string } | undefined)?.join;
-const patient = { timeout: 20_000 };
+const longWait = { timeout: 20_000 };
 
 test("routers get a token without its secret, and neither a short Secret nor a damaged token founds a mesh", () => {
   const forHost = {
@@ -83,17 +83,17 @@ test("while the Secret is lost or another one, routers keep their mesh and the l
   await reported("the routers of a are in another mesh than the Secret's. Restore the Secret");
   expect(published()).toBe("");
   storeSecret("x".repeat(32));
-  await expect.poll(published, patient).toBe(forRouters);
+  await expect.poll(published, longWait).toBe(forRouters);
 });
 
 test("it fills the ConfigMap again, and corrects it while no Node has a mesh", async () => {
   const { forRouters } = storeSecret("x".repeat(32));
   running = controller.run();
-  await expect.poll(published, patient).toBe(forRouters);
+  await expect.poll(published, longWait).toBe(forRouters);
   api.store.replace(configMap, { metadata: { name: "weave-mesh" } });
-  await expect.poll(published, patient).toBe(forRouters);
+  await expect.poll(published, longWait).toBe(forRouters);
   const corrected = storeSecret("y".repeat(32));
-  await expect.poll(published, patient).toBe(corrected.forRouters);
+  await expect.poll(published, longWait).toBe(corrected.forRouters);
 });
 
 test("it stops acting while it cannot renew the Lease", async () => {

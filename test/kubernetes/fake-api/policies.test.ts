@@ -19,7 +19,7 @@ import { startApiServer, type TestApiServer } from "./api-server.ts";
 import { PolicyRouter } from "./policy-router.ts";
 import { Refusal, type StoredObject } from "./store.ts";
 
-const patienceMs = 15_000;
+const timeoutMs = 15_000;
 
 interface Said {
   readonly event: string;
@@ -70,7 +70,7 @@ function startAgent(haste = 1, random: Random = seededRandom(1)): Policies {
 }
 
 async function eventually(what: string, holds: () => boolean): Promise<void> {
-  for (const deadline = performance.now() + patienceMs; !holds(); await sleep(1))
+  for (const deadline = performance.now() + timeoutMs; !holds(); await sleep(1))
     if (performance.now() > deadline) throw new Error(`waited in vain for ${what}`);
 }
 
@@ -191,7 +191,7 @@ test("the CRD of ClusterNetworkPolicy may be absent, come, change its version an
     await sleep(200);
     return server.requests.length === before;
   };
-  await expect.poll(isQuiet, { timeout: patienceMs }).toBe(true);
+  await expect.poll(isQuiet, { timeout: timeoutMs }).toBe(true);
   expect(router.requests.filter(isNews)).toEqual(["PUT 1"]);
 
   const metadata = { name: "clusternetworkpolicies.policy.networking.k8s.io" };
@@ -268,8 +268,8 @@ test("the barrier sends a change without the pause between requests, and reports
   const settledWith = async (name: string) => {
     putPod("shop", name);
     const hasArrived = () => router.known.has(`pods shop/${name}`) || barrier.failures().length > 0;
-    for (const deadline = performance.now() + patienceMs; !hasArrived() && performance.now() < deadline; await sleep(1))
-      await barrier.settled(patienceMs);
+    for (const deadline = performance.now() + timeoutMs; !hasArrived() && performance.now() < deadline; await sleep(1))
+      await barrier.settled(timeoutMs);
     return { hasPod: router.known.has(`pods shop/${name}`), failed: barrier.failures().map(({ reason }) => reason) };
   };
   expect(await settledWith("web-1")).toEqual({ hasPod: true, failed: [] });

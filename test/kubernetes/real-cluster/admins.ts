@@ -9,7 +9,7 @@ import { networkPolicy } from "../../lab/support/container-lab.ts";
 import { type Cluster, manifests, nodes, outside, secretText } from "./cluster.ts";
 import { root } from "./images.ts";
 
-const patient = { timeout: 240_000, interval: 2_000 };
+const longWait = { timeout: 240_000, interval: 2_000 };
 const limit = { timeout: 900_000 };
 
 export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, controllerLog, statusOf }: Cluster): void {
@@ -36,10 +36,10 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
     await onController("host", "rename", "visitor", "office");
     const policy = networkPolicy("default/closed", { podSelector: {} });
     await inPod("deployment/weave-controller", "sh", "-c", `echo '${JSON.stringify(policy)}' | weave apply -f -`);
-    await expect.poll(() => lab.ok(outside, "weave", "policy", "ls"), patient).toContain("closed");
+    await expect.poll(() => lab.ok(outside, "weave", "policy", "ls"), longWait).toContain("closed");
     await onController("host", "rm", "office");
     await onController("host", "readmit", "office");
-    await expect.poll(members, patient).toEqual(expect.arrayContaining([...nodeNames, "office null"]));
+    await expect.poll(members, longWait).toEqual(expect.arrayContaining([...nodeNames, "office null"]));
   });
 
   test("the Secret makes a host outside an admin", limit, async () => {
@@ -47,7 +47,7 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
     await writeFile(file, secretText);
     await lab.ok(outside, "weave", "admin", "add", `--phrase-file=${file}`);
     await lab.ok(outside, "weave", "policy", "rm", "closed");
-    await expect.poll(() => onController("policy", "ls"), patient).not.toContain("closed");
+    await expect.poll(() => onController("policy", "ls"), longWait).not.toContain("closed");
   });
 
   test(
@@ -58,7 +58,7 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
       await kubectl("apply", `--filename=${join(root, "deploy/kubernetes/namespace.yaml")}`);
       await createSecret("y".repeat(32));
       await kubectl("apply", `--filename=${manifests}`);
-      await expect.poll(controllerLog, patient).toContain("Restore the Secret");
+      await expect.poll(controllerLog, longWait).toContain("Restore the Secret");
       await routersRun();
       const { router } = JSON.parse(await onController("status", "--json")) as StatusView;
       const { fingerprint } = JSON.parse(await onController("admin", "rotate", "--json"));
@@ -69,7 +69,7 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
       await writeFile(join(folder(), "phrase"), phrase);
       await kubectl("--namespace=weave", "delete", "secret", "weave-admin");
       await createSecret(phrase);
-      await expect.poll(controllerLog, patient).toContain("all-nodes-admitted");
+      await expect.poll(controllerLog, longWait).toContain("all-nodes-admitted");
       expect(await members()).toEqual(expect.arrayContaining([...nodeNames, "office null"]));
     },
   );
@@ -98,14 +98,14 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
       ];
       await lab.ok(outside, "env", ...environment, "sh", "-c", `${script} --set controller.reclaimAfter=5s`);
       await routersRun();
-      await expect.poll(controllerLog, patient).toContain("all-nodes-admitted");
+      await expect.poll(controllerLog, longWait).toContain("all-nodes-admitted");
       await expect(onController("invite")).rejects.toThrow("not an admin");
       expect(await lab.ok(outside, "weave", "host", "rm", "h3", "--now")).toContain("ejected h3");
       const statesOfH3 = async () =>
         (await lab.json<MembersView>(outside, "host", "ls")).members
           .filter(({ name, cluster }) => name === "h3" && cluster)
           .map(({ state }) => state);
-      await expect.poll(statesOfH3, patient).toContain("member");
+      await expect.poll(statesOfH3, longWait).toContain("member");
     },
   );
 }

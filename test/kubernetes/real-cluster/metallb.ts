@@ -14,7 +14,7 @@ import { servicePort, webClient, webObjects } from "./web.ts";
 const namespace = "metallb-system";
 /** Nodes with this label run a speaker. */
 const speakerLabel = "speaker";
-const patience = { timeoutMs: 180_000, everyMs: 500 };
+const longWait = { timeoutMs: 180_000, everyMs: 500 };
 
 /** The addresses are free ones of the lab's underlay. */
 const services = [
@@ -104,7 +104,7 @@ export function metalLbTests(cluster: Cluster): void {
   );
 
   test.each(local)("with externalTrafficPolicy Local the pod sees the client's $family address", async (service) => {
-    await until(async () => (await answerOf(service)) !== undefined, { what: "an answer", ...patience });
+    await until(async () => (await answerOf(service)) !== undefined, { what: "an answer", ...longWait });
     expect((await ask(hostOf(service.address))).client).toBe(clientOf(service));
   });
 
@@ -113,21 +113,21 @@ export function metalLbTests(cluster: Cluster): void {
     const pods = (await webPods()).map(({ metadata }) => metadata.name);
     const isAnswered = () =>
       kubectl("exec", pods[0] ?? "", "--", "arping", "-f", "-w3", "-I", "eth0", address).then(Boolean, () => false);
-    await until(isAnswered, { what: "an answer to ARP", ...patience });
+    await until(isAnswered, { what: "an answer to ARP", ...longWait });
     for (const pod of pods) await askAll(address, pod);
     await apply([setting("L2Advertisement", { interfaces: ["eth0"] })]);
-    await until(async () => !(await isAnswered()), { what: "no answer to ARP", ...patience });
+    await until(async () => !(await isAnswered()), { what: "no answer to ARP", ...longWait });
     await askAll(address, pods[0]);
     await askAll(address);
   });
 
   test.each(local)("another node takes over an $family address when its speaker goes", async (service) => {
     // The node that announces the address answers with its own pod.
-    await until(async () => (await answerOf(service)) !== undefined, { what: "an answer", ...patience });
+    await until(async () => (await answerOf(service)) !== undefined, { what: "an answer", ...longWait });
     const { node: former } = await ask(hostOf(service.address));
     await kubectl("label", "node", former, `${speakerLabel}-`);
     const hasMoved = async () => ![former, undefined].includes((await answerOf(service))?.node);
-    await until(hasMoved, { what: "an answer of another node", ...patience });
+    await until(hasMoved, { what: "an answer of another node", ...longWait });
     expect((await ask(hostOf(service.address))).client).toBe(clientOf(service));
   });
 }

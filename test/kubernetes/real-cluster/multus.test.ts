@@ -14,7 +14,7 @@ const multus = process.env["WEAVE_TEST_MULTUS"];
 const fixed = { ips: ["10.36.1.9/24"], mac: "02:00:00:00:01:09" };
 /** By network, the pods and their nodes. */
 const members = { cameras: { c1: "h1", c2: "h2", c3: "h3" }, sensors: { s1: "h1", s2: "h2" } };
-const patience = { timeoutMs: 180_000, everyMs: 1_000 };
+const longWait = { timeoutMs: 180_000, everyMs: 1_000 };
 
 if (multus === undefined) test.skip("beside Multus: set WEAVE_TEST_MULTUS to the path of the program multus", () => {});
 else describe("beside Multus", () => besideMultus(multus));
@@ -69,7 +69,7 @@ function besideMultus(program: string): void {
       return pods.map((pod) => ({ pod, lines: pods.filter((other) => other !== pod).flatMap(linesOf) }));
     });
     for (const { pod, lines } of expected)
-      await expect.poll(() => heardBy(pod), { timeout: patience.timeoutMs, interval: 1_000 }).toEqual(lines);
+      await expect.poll(() => heardBy(pod), { timeout: longWait.timeoutMs, interval: 1_000 }).toEqual(lines);
     // By now every pod has been sending for a while.
     for (const { pod, lines } of expected) expect(await heardBy(pod)).toEqual(lines);
   });
@@ -105,6 +105,6 @@ function besideMultus(program: string): void {
     expect(await allocated()).toEqual([2, 2, 1]);
     await kubectl("delete", "pods", "--all");
     expect((await get<List<Pod>>("pods")).items).toEqual([]);
-    await until(async () => (await allocated()).every((count) => count === 0), { what: "the addresses", ...patience });
+    await until(async () => (await allocated()).every((count) => count === 0), { what: "the addresses", ...longWait });
   });
 }

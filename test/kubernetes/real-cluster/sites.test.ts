@@ -40,9 +40,9 @@ const across = cluster({
 const { lab, kubectl, get, apply, routerPodOf } = across;
 const { webPods, ask, askAll } = webClient(across);
 const all = [...nodes, outside];
-const patient = { timeoutMs: 240_000, everyMs: 2_000 };
+const longWait = { timeoutMs: 240_000, everyMs: 2_000 };
 const eventually = (check: () => Promise<unknown>) =>
-  vi.waitFor(check, { timeout: patient.timeoutMs, interval: patient.everyMs });
+  vi.waitFor(check, { timeout: longWait.timeoutMs, interval: longWait.everyMs });
 
 const inRouter = async (node: string, ...command: string[]) =>
   await kubectl("--namespace=weave", "exec", await routerPodOf(node), "--container=router", "--", ...command);
@@ -110,7 +110,7 @@ test("with one value, nodes behind NATs join and get their addresses on the mesh
 
 test("pods reach pods, Services and the API server from all sites", { timeout: 900_000 }, async () => {
   await apply(webObjects.filter(({ metadata }) => metadata.name !== "web-ipv6"));
-  await until(async () => (await webPods()).length === all.length, { what: "a pod of each node", ...patient });
+  await until(async () => (await webPods()).length === all.length, { what: "a pod of each node", ...longWait });
   await kubectl("rollout", "status", "daemonset/web", "--timeout=300s");
   const pods = await webPods();
   const { spec: service } = await get<{ readonly spec: { readonly clusterIP: string } }>("service", "web");
@@ -174,7 +174,7 @@ test("packets take the fast path within a site, and go directly and encrypted be
   };
   const [from, to] = [await podOn("h3"), await podOn("h2")];
   const ping = across.startKubectl("exec", from?.metadata.name ?? "", "--", "ping", to?.status.podIP ?? "");
-  await expect.poll(pathsAre, { timeout: patient.timeoutMs, interval: 2_000 }).toBe("h1 fast,h2 sleeve,h4 sleeve");
+  await expect.poll(pathsAre, { timeout: longWait.timeoutMs, interval: 2_000 }).toBe("h1 fast,h2 sleeve,h4 sleeve");
   await ping.stop();
 });
 
@@ -184,7 +184,7 @@ test("no router warns of the other sites' addresses", async () => {
       (await inRouter(node, "weave", "status"))
         .split("\n")
         .filter((line) => / ! (?!this router was held up)/.test(line));
-    await expect.poll(warnings, { timeout: patient.timeoutMs, interval: 2_000, message: node }).toEqual([]);
+    await expect.poll(warnings, { timeout: longWait.timeoutMs, interval: 2_000, message: node }).toEqual([]);
   }
 });
 
@@ -192,7 +192,7 @@ test("full-size packets pass a path between sites that has a small MTU", async (
   await lab.lab("mtu", "h1", "h2", "1300");
   const [from, to] = [await podOn("h3"), await podOn("h2")];
   const ping = ["exec", from?.metadata.name ?? "", "--", "ping", "-c1", "-W2", "-s1348", to?.status.podIP ?? ""];
-  await until(() => kubectl(...ping).then(Boolean, () => false), { what: "an answer", ...patient });
+  await until(() => kubectl(...ping).then(Boolean, () => false), { what: "an answer", ...longWait });
 });
 
 test.each([
@@ -227,7 +227,7 @@ test.each([
       await run("sh", ["-c", send("CONT")]);
     }
     await kubectl("delete", "deployment", "new", "--cascade=foreground");
-    await expect.poll(taints, { timeout: patient.timeoutMs, interval: 1_000 }).toBe("");
+    await expect.poll(taints, { timeout: longWait.timeoutMs, interval: 1_000 }).toBe("");
     expect((await podOn("h2"))?.metadata.name).toBe(running?.metadata.name);
   },
 );

@@ -6,8 +6,8 @@ import type { StatusView } from "../../../api/status.ts";
 import { until, weave } from "../../lab/support/mesh-lab.ts";
 import { type Cluster, type List, nodes } from "../real-cluster/cluster.ts";
 import {
+  longWait,
   type ProbePod,
-  patience,
   podAddresses,
   probeLabels,
   probePod,
@@ -62,7 +62,7 @@ export async function rebootNode(cluster: Cluster): Promise<void> {
       !(await askRouter<StatusView>(cluster, "h1", "status")).connections.some(
         ({ name, state }) => name === rebooted && state === "established",
       );
-    await until(isMissed, { ...patience, what: `h1 to lose its connection to ${rebooted}` });
+    await until(isMissed, { ...longWait, what: `h1 to lose its connection to ${rebooted}` });
   });
 
   await awaitRestarts(cluster, [serverOf(rebooted), never, before, meanwhile]);
@@ -108,7 +108,7 @@ function attemptsOf({ kubectl }: Cluster, pod: string, awaited: RegExp): Promise
     const text = await kubectl("logs", pod);
     return awaited.test(text) && text;
   };
-  return until(log, { ...patience, what: `${pod} to print ${awaited}` });
+  return until(log, { ...longWait, what: `${pod} to print ${awaited}` });
 }
 
 async function awaitRestarts({ get }: Cluster, pods: readonly string[]): Promise<void> {
@@ -116,7 +116,7 @@ async function awaitRestarts({ get }: Cluster, pods: readonly string[]): Promise
     (await get<List<ProbePod>>("pods", ...pods)).items.every(({ status }) =>
       status.containerStatuses.every(({ restartCount, ready }) => restartCount > 0 && ready),
     );
-  await until(areBack, { ...patience, what: `the pods of ${rebooted} to return` });
+  await until(areBack, { ...longWait, what: `the pods of ${rebooted} to return` });
 }
 
 /** Each address that the router holds for a container is that of a running pod. */
@@ -128,7 +128,7 @@ async function awaitNoUnusedAddress(cluster: Cluster): Promise<void> {
     );
     return held.length === (await cluster.get<List<ProbePod>>("pods", "--all-namespaces", selector)).items.length;
   };
-  await until(areEqual, { ...patience, what: `${rebooted} to release the addresses of its former pods` });
+  await until(areEqual, { ...longWait, what: `${rebooted} to release the addresses of its former pods` });
 }
 
 /** `weave COMMAND` on the node itself, where the router's pod has its socket. */

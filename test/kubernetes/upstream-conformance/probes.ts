@@ -11,7 +11,7 @@ export interface ProbePod {
   };
 }
 
-export const patience = { timeoutMs: 300_000, everyMs: 1_000 };
+export const longWait = { timeoutMs: 300_000, everyMs: 1_000 };
 /** On every object that `removeProbes` deletes. */
 export const probeLabels = { probe: "" };
 
@@ -71,7 +71,7 @@ export async function startRequests(cluster: Cluster, between: readonly string[]
   const nextRounds = async (count: number) => {
     const wanted = clients.map((client) => rounds(client) + count);
     const areDone = async () => clients.every((client, at) => rounds(client) >= (wanted[at] ?? 0));
-    await until(areDone, { ...patience, what: `requests between ${between.join(", ")}` });
+    await until(areDone, { ...longWait, what: `requests between ${between.join(", ")}` });
   };
   await nextRounds(1);
   return async () => {

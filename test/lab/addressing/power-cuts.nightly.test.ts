@@ -15,7 +15,7 @@ import {
 } from "../support/runtimes/docker-host.ts";
 
 const timeout = 1_800_000;
-const patiently = <Answer>(probe: () => Answer) => expect.poll(probe, { timeout: 300_000, interval: 500 });
+const pollLong = <Answer>(probe: () => Answer) => expect.poll(probe, { timeout: 300_000, interval: 500 });
 const server = (port = 80) => `busybox sh -c 'hostname >/index.html; exec httpd -f -p ${port} -h /'`;
 
 function stepsOn(lab: ContainerLab) {
@@ -64,7 +64,7 @@ describe("30 containers", () => {
   /** Waits until the servers answer another host, by IPv4 and IPv6. */
   async function awaitAnswers(wanted: readonly { host: string | undefined; port: number }[]): Promise<void> {
     const hosts = new Set(wanted.flatMap(({ host }) => host ?? []));
-    await patiently(async () => hosts.difference(new Set((await rows()).map(({ name }) => name))).size).toBe(0);
+    await pollLong(async () => hosts.difference(new Set((await rows()).map(({ name }) => name))).size).toBe(0);
     const byNetwork = Map.groupBy(await rows(), ({ network = "weave" }) => network);
     for (const [network, client] of Object.entries(clients)) {
       const urls = (byNetwork.get(network) ?? []).flatMap(({ name, addresses: [ipv4 = ""], ipv6: [ipv6 = ""] }) =>
@@ -72,7 +72,7 @@ describe("30 containers", () => {
       );
       expect(urls).not.toEqual([]);
       const script = `for url in ${urls.map((url) => `'${url}'`).join(" ")}; do busybox wget -Y off -qO- "http://$url/"; done`;
-      await patiently(() => lab.attempt(client, script)).toMatchObject({ status: 0 });
+      await pollLong(() => lab.attempt(client, script)).toMatchObject({ status: 0 });
     }
   }
   const mainServers = servers.map(({ name }) => ({ host: name, port: 80 }));
@@ -119,7 +119,7 @@ describe("30 containers", () => {
     }
     const since = performance.now();
     await boot();
-    await patiently(isReady).toBe(true);
+    await pollLong(isReady).toBe(true);
     expect(await running()).toEqual(all);
     await awaitAnswers([...mainServers, ...dependents]);
     report("deferred starts on, until all 30 answer", since);
@@ -169,7 +169,7 @@ describe("faults during the deferred starts", () => {
 
   /** Waits until all containers run, and checks that each has its earlier address or one that no other had. */
   async function expectAllBack(before: readonly string[]): Promise<void> {
-    await patiently(isReady).toBe(true);
+    await pollLong(isReady).toBe(true);
     expect(await running()).toEqual(all);
     const moved = (await addresses()).filter((line) => !before.includes(line));
     const addressIn = (line: string) => line.split(" ")[2];
@@ -194,10 +194,10 @@ describe("faults during the deferred starts", () => {
     await cutPower();
     const fail = await lab.file("fail", "");
     await boot({ release });
-    await patiently(isReady).toBe(true);
+    await pollLong(isReady).toBe(true);
     await rm(fail);
-    await patiently(addresses).toEqual(before);
-    await patiently(() => lab.sh("h1", "docker exec app pidof sleep")).toBe("1");
+    await pollLong(addresses).toEqual(before);
+    await pollLong(() => lab.sh("h1", "docker exec app pidof sleep")).toBe("1");
     expect(await running()).toEqual(all);
   });
 
@@ -222,7 +222,7 @@ describe("faults during the deferred starts", () => {
     await booting;
     await lab.sh("h1", "docker update --restart no last");
     await labStart(lab.name, "h1");
-    await patiently(isReady).toBe(true);
+    await pollLong(isReady).toBe(true);
     expect(await running()).toEqual(all);
     expect(await lab.sh("h1", "docker inspect -f {{.State.Error}} last")).toContain("otherwise run docker start");
     await lab.sh("h1", "docker rm last");
@@ -236,14 +236,14 @@ describe("faults during the deferred starts", () => {
     for (const _boot of [1, 2]) {
       await cutPower();
       await boot({ release });
-      await patiently(() => lab.warnings("h1")).toMatch(/container mounting did not start|does not let weave start/);
+      await pollLong(() => lab.warnings("h1")).toMatch(/container mounting did not start|does not let weave start/);
       expect(await lab.warnings("h1")).toMatch(/container mounting did not start .*unplugged.*docker start mounting/);
       await expectAllBack(before);
       expect(await addresses()).toEqual(before);
     }
     await lab.file("unplugged", "");
     await lab.sh("h1", "docker start mounting");
-    await patiently(() => lab.warnings("h1")).not.toContain("did not start");
+    await pollLong(() => lab.warnings("h1")).not.toContain("did not start");
     await lab.sh("h1", "docker rm -f mounting");
   });
 
@@ -252,7 +252,7 @@ describe("faults during the deferred starts", () => {
     const warnings = () => lab.sh("h1", "grep -h ' warn ' /var/log/weave/* || true");
     await cutPower();
     const daemon = await boot({ release });
-    await patiently(isReady).toBe(true);
+    await pollLong(isReady).toBe(true);
     // This container ignores SIGTERM, so dockerd runs for some seconds after it has closed its socket.
     await lab.sh("h1", "docker run -d --name slow --stop-timeout 4 --network weave busybox");
     const earlier = await warnings();
@@ -295,10 +295,10 @@ describe("faults during the deferred starts", () => {
     };
     await lab.file("deny", "");
     await reboot();
-    await patiently(() => lab.warnings("h1")).toMatch(/Docker does not let weave start \w+: .*starts are denied/);
+    await pollLong(() => lab.warnings("h1")).toMatch(/Docker does not let weave start \w+: .*starts are denied/);
     expect(await isReady()).toBe(false);
     await reboot();
-    await patiently(isReady).toBe(true);
+    await pollLong(isReady).toBe(true);
     expect(await running()).toEqual(expect.arrayContaining(names));
     expect(await addresses()).toHaveLength(before.length);
   });

@@ -23,7 +23,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const read = (path: string) => readFileSync(new URL(`../../../${path}`, import.meta.url), "utf8");
 const [page, rules] = [read("docs/guides/monitor.md"), read("deploy/monitoring/alerts.yaml")];
-const patienceMs = 240_000;
+const defaultTimeoutMs = 240_000;
 /** The hosts' names, by the addresses that Prometheus scrapes. */
 const targets = new Map([
   ["127.0.0.1:6782", "h1"],
@@ -43,7 +43,11 @@ async function query(expression: string): Promise<readonly Record<string, string
 }
 
 const untilSeries = (expression: string) =>
-  until(async () => (await query(expression)).length > 0, { what: expression, timeoutMs: patienceMs, everyMs: 500 });
+  until(async () => (await query(expression)).length > 0, {
+    what: expression,
+    timeoutMs: defaultTimeoutMs,
+    everyMs: 500,
+  });
 
 /** All alerts that have fired since `checkedAt`, each with the hosts that it names. */
 async function fired(): Promise<readonly string[]> {
@@ -66,7 +70,9 @@ async function fired(): Promise<readonly string[]> {
  */
 async function expectAlerts(expected: readonly string[], repair: () => Promise<unknown>, ofRepair = ""): Promise<void> {
   try {
-    await expect.poll(fired, { timeout: patienceMs / 2, interval: 500 }).toEqual(expect.arrayContaining([...expected]));
+    await expect
+      .poll(fired, { timeout: defaultTimeoutMs / 2, interval: 500 })
+      .toEqual(expect.arrayContaining([...expected]));
     expect(await fired()).toEqual(expected);
   } finally {
     await repair();
@@ -101,7 +107,7 @@ beforeAll(async () => {
   const flags = [`--config.file=${folder}/prometheus.yml`, `--storage.tsdb.path=${folder}/data`];
   lab.start("h1", `${unpacked}/usr/bin/prometheus`, ...flags);
   await untilSeries("sum(weave_ready) == 4 and sum(weave_host_up) == 12");
-}, patienceMs);
+}, defaultTimeoutMs);
 
 test("the page and this test know all alerts", () => {
   const namesIn = (text: string) => [...new Set(text.match(/\bWeave[A-Z]\w+/g))].toSorted();
@@ -125,7 +131,7 @@ const blockMesh = (host: string) =>
 /** An idle mesh needs 90 s to notice a failure. A question makes it check at once. */
 const ask = (host: string) => lab.client(host).call("GET /v1/hosts/containers");
 
-test("a dead host raises its alerts, and an ephemeral one none", { timeout: patienceMs }, async () => {
+test("a dead host raises its alerts, and an ephemeral one none", { timeout: defaultTimeoutMs }, async () => {
   // h3 must give up h4 first. A starting router lists its last neighbours for 30 s, which is a quarter of an hour here.
   await lab.lab("kill", "h4", "--host");
   await Promise.all(["h1", "h2", "h3"].map(ask));
@@ -138,27 +144,27 @@ test("a dead host raises its alerts, and an ephemeral one none", { timeout: pati
   await expectAlerts(["WeaveHostDown h3", "WeaveScrapeFails h3"], () => lab.lab("start", "h3"), "WeaveNotReady h3");
 });
 
-test("a host that has lost all others is the only one blamed", { timeout: patienceMs }, async () => {
+test("a host that has lost all others is the only one blamed", { timeout: defaultTimeoutMs }, async () => {
   await blockMesh("h2");
   await Promise.all(["h1", "h2"].map(ask));
   await expectAlerts(["WeaveHostAlone h2", "WeaveHostDown h2"], () => lab.ok("h2", "nft", "delete table inet site"));
 });
 
-test("a host whose kernel refuses a protection is not ready", { timeout: patienceMs }, async () => {
+test("a host whose kernel refuses a protection is not ready", { timeout: defaultTimeoutMs }, async () => {
   const owner = await blockSections(lab, "h2", ["host_ports.control_ports"]);
   await expectAlerts(["WeaveNotReady h2"], () => owner.stop());
 });
 
-test("both ends report a path that loses packets", { timeout: patienceMs }, async () => {
+test("both ends report a path that loses packets", { timeout: defaultTimeoutMs }, async () => {
   await lab.lab("loss", "h2", "h3", "15%");
   const stream = lab.start("h2", "ping", "-q", "-i0.1", await lab.hostAddress("h3"));
   await expectAlerts(["WeavePacketLoss h2 h3", "WeavePacketLoss h3 h2"], () => lab.lab("loss", "h2", "h3", "0%"));
   await stream.stop();
 });
 
-// On a busy machine a minute lasts up to 8 s, and the quiet time alone then takes half of `patienceMs`.
+// On a busy machine a minute lasts up to 8 s, and the quiet time alone then takes half of `defaultTimeoutMs`.
 test("a healthy mesh raises nothing, until a router has a warning or does not enforce a policy", {
-  timeout: patienceMs + 16 * 8_000,
+  timeout: defaultTimeoutMs + 16 * 8_000,
 }, async () => {
   await sleep(16 * minuteMs);
   expect(await fired()).toEqual([]);
@@ -174,7 +180,9 @@ test("a healthy mesh raises nothing, until a router has a warning or does not en
   await lab.ok("h2", "weave", "detach", db.path);
 });
 
-test("h1 reports another host's unhealthy container, dead port and warning", { timeout: patienceMs }, async () => {
+test("h1 reports another host's unhealthy container, dead port and warning", {
+  timeout: defaultTimeoutMs,
+}, async () => {
   const ofH1 = 'instance="127.0.0.1:6782"';
   await lab.startDocker("h2");
   const check = "--health-cmd='test -e /well' --health-interval=500ms --health-retries=1";
@@ -203,7 +211,9 @@ test("h1 reports another host's unhealthy container, dead port and warning", { t
   await untilSeries('absent(ALERTS{alertname=~"WeaveContainerUnhealthy|WeavePublishedPortDead"})');
 });
 
-test("a stolen token of a cluster raises its alert until the token is replaced", { timeout: patienceMs }, async () => {
+test("a stolen token of a cluster raises its alert until the token is replaced", {
+  timeout: defaultTimeoutMs,
+}, async () => {
   const invite = (...flags: string[]) => lab.json<{ token: string }>("h1", "invite", "--cluster=shop", ...flags);
   const [{ token }, key] = [await invite(), "7".repeat(64)];
   const admin = lab.client("h1");
@@ -218,7 +228,7 @@ test("a stolen token of a cluster raises its alert until the token is replaced",
   await lab.sh("h1", "weave cluster leave");
 });
 
-test("a confined host that is off is not critical, and its port is dead", { timeout: patienceMs }, async () => {
+test("a confined host that is off is not critical, and its port is dead", { timeout: defaultTimeoutMs }, async () => {
   await lab.sh("h1", "weave host confine h3 weave");
   await untilSeries('weave_confined == 1 unless on () weave_host_up{name="h3",confined="false"}');
   await lab.lab("kill", "h3", "--host");

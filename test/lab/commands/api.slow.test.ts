@@ -16,7 +16,7 @@ const runs = isFull ? 200 : 15;
 /** These end the router, or the answer. */
 const ending = ["/v1/stop", "/v1/leave", "/v1/events"];
 /** An address request may wait; this test does not. */
-const patienceMs = 1_500;
+const timeoutMs = 1_500;
 
 const lab = meshLab({ hosts: 2 });
 let socket = "";
@@ -34,7 +34,7 @@ interface Answer {
 /** Undefined: it waits. */
 function answerTo({ method, path, body }: Request): Promise<Answer | undefined> {
   return new Promise((resolve, reject) => {
-    const signal = AbortSignal.timeout(patienceMs);
+    const signal = AbortSignal.timeout(timeoutMs);
     const sent = ask({ socketPath: socket, method, path, agent: false, signal }, (response) => {
       const type = response.headers["content-type"] ?? "";
       readText(response).then((text) => resolve({ status: response.statusCode ?? 0, type, text }), reject);

@@ -7,7 +7,7 @@ import type { Summary } from "../../../weave-cli/status/hosts-text.ts";
 import { meshLab } from "../support/mesh-lab.ts";
 
 const lab = meshLab({ hosts: 4, words: ["--nat=h2=port-restricted,h3=port-restricted,h4=udp-blocked"] });
-const patient = { timeout: 45_000, interval: 300 };
+const longWait = { timeout: 45_000, interval: 300 };
 const status = (host: string, ...view: string[]) => lab.ok(host, "weave", "status", ...view);
 const anyWarning = / ! (?!this router was held up)/;
 
@@ -18,19 +18,19 @@ test("a host behind a NAT looks healthy", async () => {
     `^h3 +${address} \\(exposed\\) +direct +[\\d.]+ms +(-|[\\d.]+%) +10\\.99\\.0\\.3:6783 on eth0 +1$`,
     "m",
   );
-  await expect.poll(() => status("h2"), patient).toSatisfy((text: string) => row.test(text) && !anyWarning.test(text));
+  await expect.poll(() => status("h2"), longWait).toSatisfy((text: string) => row.test(text) && !anyWarning.test(text));
   expect(await status("h2", "connections")).not.toMatch(/retrying|unreachable|sleeve/);
 });
 
 test("a host on the TCP fallback does not, at either end", async () => {
-  await expect.poll(() => status("h1"), patient).toMatch(/\nh4 +\S+ +TCP fallback.*! UDP is blocked .* and h4,/s);
+  await expect.poll(() => status("h1"), longWait).toMatch(/\nh4 +\S+ +TCP fallback.*! UDP is blocked .* and h4,/s);
   expect(await status("h4")).toMatch(/\nh1 +\S+ +TCP fallback.*\nh2 +\S+ +relayed via h1.*! UDP is blocked/s);
   expect(await status("h4", "connections")).toMatch(/h1 +established .* TCP fallback/);
 });
 
 test("status and doctor name the pairs that depend on the server", async () => {
   const sentence = "2 pairs of hosts are connected only through h1: h2 and h4; h3 and h4";
-  for (const host of ["h1", "h2", "h4"]) await expect.poll(() => status(host), patient).toContain(sentence);
+  for (const host of ["h1", "h2", "h4"]) await expect.poll(() => status(host), longWait).toContain(sentence);
   expect((await lab.exec("h2", "weave", "doctor")).stdout).toContain(`hint  single-host  ${sentence}`);
   const { hosts } = await lab.json<Summary>("h3", "status");
   expect(hosts.map(({ dependents }) => dependents.count)).toEqual([2, 0, 0, 0]);
@@ -55,7 +55,7 @@ test("a killed router is reported also by a host that is not its neighbour, and 
 
 test("a link that fails without traffic is shown as relayed", async () => {
   await lab.lab("cut", "h2", "h3");
-  await expect.poll(() => status("h2"), patient).toMatch(/^h3 .* relayed via h1 +[\d.]+ms/m);
+  await expect.poll(() => status("h2"), longWait).toMatch(/^h3 .* relayed via h1 +[\d.]+ms/m);
 });
 
 test("an admin renames a host, and a later --name is reported", async () => {
@@ -86,7 +86,7 @@ test("a dead host is listed until it is removed, also after a restart, and its n
   const { token } = await lab.json<{ token: string }>("h1", "invite");
   const joined = await lab.exec("h2", "weave", "join", "--name=h3", token);
   expect(joined.stderr).toContain("another host is called h3, so this one is h3-2");
-  await expect.poll(() => status("h1"), patient).toMatch(/\nh3 +- +down for \d.*! no answer from/s);
+  await expect.poll(() => status("h1"), longWait).toMatch(/\nh3 +- +down for \d.*! no answer from/s);
   expect(await lab.ok("h1", "weave", "ps", "--all-hosts")).toMatch(/c1 +h3 \(down for .*\) +weave +unknown +- +- /);
   const downSince = async () =>
     (await lab.client("h1").call("GET /v1/hosts/containers")).find((host) => host.id === id)?.downSince;

@@ -24,7 +24,7 @@ const leastShare = 0.7;
 const sampleEveryMs = 25_000;
 const samplesInPeriod = 4;
 /** The NAT keepalive takes about five minutes to reach its longest interval (datapath/nat-keepalive.ts). */
-const patienceMs = 600_000;
+const timeoutMs = 600_000;
 
 const counters = `table inet idle {
   counter tcp_bytes {}; counter udp_bytes {}
@@ -68,7 +68,7 @@ async function idleRate(lab: MeshLab): Promise<Bytes> {
     const minutes = (last.atMs - first.atMs) / 60_000;
     const rateOf = (protocol: keyof Bytes) => Math.round((last[protocol] - first[protocol]) / pairs / minutes);
     const rate = { tcp: rateOf("tcp"), udp: rateOf("udp") };
-    if ((rate.tcp <= budget.tcp && rate.udp <= budget.udp) || last.atMs > began + patienceMs) return rate;
+    if ((rate.tcp <= budget.tcp && rate.udp <= budget.udp) || last.atMs > began + timeoutMs) return rate;
   }
 }
 
@@ -86,14 +86,14 @@ async function idleWakeUps(lab: MeshLab, role: keyof typeof wakeUpBudget): Promi
     const [before, since] = [count(), performance.now()];
     await sleep(sampleEveryMs);
     const rate = (60_000 * (count() - before)) / (performance.now() - since);
-    if (rate <= wakeUpBudget[role] || performance.now() > began + patienceMs) return rate;
+    if (rate <= wakeUpBudget[role] || performance.now() > began + timeoutMs) return rate;
   }
 }
 
 describe.concurrent.each(isFull ? [3, 20] : [3])("%i idle hosts", (hosts) => {
   const lab = meshLab({ hosts, containers: 0 });
 
-  test("send no more than the budget to each peer", { timeout: 2 * patienceMs }, async () => {
+  test("send no more than the budget to each peer", { timeout: 2 * timeoutMs }, async () => {
     const rate = await idleRate(lab);
     for (const protocol of ["tcp", "udp"] as const) {
       const what = `${protocol} bytes a minute to each peer`;
@@ -103,7 +103,7 @@ describe.concurrent.each(isFull ? [3, 20] : [3])("%i idle hosts", (hosts) => {
   });
 
   if (hosts === 3)
-    test("wake up no more often than the budget, and are still ready", { timeout: 2 * patienceMs }, async () => {
+    test("wake up no more often than the budget, and are still ready", { timeout: 2 * timeoutMs }, async () => {
       for (const role of ["datapath", "router"] as const)
         expect(await idleWakeUps(lab, role), role).toBeLessThanOrEqual(wakeUpBudget[role]);
       // An idle datapath process reports so rarely that it would count as hung, unless the router asks it.

@@ -31,15 +31,15 @@ async function survives(
   reboots: readonly (() => Promise<unknown>)[],
   home = "h2",
 ) {
-  const patience = (step: number) => (outcomes.indexOf(documented as "no") > step ? undefined : promisedMs);
+  const waitOptions = (step: number) => (outcomes.indexOf(documented as "no") > step ? undefined : promisedMs);
   // Without traffic, so a path exists only if it is kept.
   await lab.becomesDirect(home, "h3", documented === "no" ? promisedMs : undefined);
   await lab.off("h1");
   await sleep(natTimeoutMs + 5_000);
-  if (!(await lab.talk(home, "h3", patience(0)))) return "no";
+  if (!(await lab.talk(home, "h3", waitOptions(0)))) return "no";
   for (const reboot of reboots) {
     await reboot();
-    if (!(await lab.talk(home, "h3", patience(1)))) return "until reboot";
+    if (!(await lab.talk(home, "h3", waitOptions(1)))) return "until reboot";
   }
   return "yes";
 }

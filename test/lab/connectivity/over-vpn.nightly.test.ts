@@ -223,9 +223,9 @@ describe.each([
   test("once the hub is a member, the homes traverse their NATs and leave the VPN", async () => {
     await enrol(lab, "h1");
     const pathInUse = (from: string, to: string) => lab.pings(client, web.address).then(() => pathOf(lab, from, to));
-    const patiently = { timeout: 280_000, interval: 500 };
-    await expect.poll(() => pathInUse("h3", "h2"), patiently).toBe("sleeve 198.51.100.2:6783 eth0");
-    await expect.poll(() => pathInUse("h2", "h3"), patiently).toBe("sleeve 198.51.100.3:6783 eth0");
+    const longWait = { timeout: 280_000, interval: 500 };
+    await expect.poll(() => pathInUse("h3", "h2"), longWait).toBe("sleeve 198.51.100.2:6783 eth0");
+    await expect.poll(() => pathInUse("h2", "h3"), longWait).toBe("sleeve 198.51.100.3:6783 eth0");
     await expectDownload();
     await expectHealthy(lab, "h1", "h2", "h3");
   }, 600_000);

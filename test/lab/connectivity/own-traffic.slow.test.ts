@@ -7,14 +7,14 @@ import { machine, siteNetwork, siteOf } from "../support/topologies/site.ts";
 const lab = meshLab({ hosts: 3, ipv6: true, topology: "star" });
 const lan = lanLab(lab);
 const site = siteOf(lab);
-const patient = { timeout: 60_000, interval: 200 };
+const longWait = { timeout: 60_000, interval: 200 };
 const reason = "reached through the mesh itself";
 const sh = (host: string, script: string) => lab.ok(host, "sh", "-ec", script);
 
 /** Traffic makes h2 probe the addresses of h3. */
 async function awaitProbes(tried: () => Promise<number>): Promise<void> {
   const ping = lab.start("h2c1", "ping", "-i", "0.2", lab.address("h3c1"));
-  await expect.poll(tried, patient).toBeGreaterThan(1);
+  await expect.poll(tried, longWait).toBeGreaterThan(1);
   await ping.stop();
 }
 
@@ -37,7 +37,7 @@ test("containers keep the port for a mesh of their own", async () => {
   const receiver = lab.start("h3c1", "python3", "-c", `${bind}; print(s.recv(9))`);
   const send = `${bind}; s.sendto(b'nested', ('${lab.address("h3c1")}', 6783))`;
   await expect
-    .poll(() => lab.ok("h2c1", "python3", "-c", send).then(() => receiver.stdout()), patient)
+    .poll(() => lab.ok("h2c1", "python3", "-c", send).then(() => receiver.stdout()), longWait)
     .toContain("nested");
 });
 
@@ -57,7 +57,7 @@ test("not through a route to a network in which a peer has an address", async ()
   expect(await left()).toBe(0);
   await expectRefused("192.168.5.3");
   // This target is older than the route.
-  await expect.poll(() => lab.ok("h2", "weave", "status", "connections"), patient).toContain(reason);
+  await expect.poll(() => lab.ok("h2", "weave", "status", "connections"), longWait).toContain(reason);
 });
 
 test("not through LAN ports, also if they are on other hosts", async () => {
@@ -73,7 +73,7 @@ test("not through LAN ports, also if they are on other hosts", async () => {
     await until(async () => (await lab.exec("h2", "ping", "-c1", "-W1", address)).status === 0, { what: address });
   for (const address of ["192.168.7.3", "[fd07::3]"]) {
     const dial = () => lab.exec("h2", "curl", "--noproxy", "*", "--connect-timeout", "0.3", `http://${address}:6783/`);
-    await expect.poll(dial, patient).toMatchObject({ status: 28 });
+    await expect.poll(dial, longWait).toMatchObject({ status: 28 });
   }
   const arrived = await counting(lab, "h3", "arrived", "prerouting priority -400", "iifname up0 udp dport 6783");
   await awaitProbes(await counting(lab, "h2", "sent", "output priority 0", "oifname up0 udp sport 6783"));

@@ -361,7 +361,8 @@ test("a name has the addresses of all interfaces of its container, and goes with
 
 test("names are marked while their host is away, and an exposed host has its name until weave hide, also over a reboot", async () => {
   const address = await sh("h3", "weave expose");
-  const isAway = async () => (await names()).names.some(({ name, away }) => name === "h3c1.weave.internal" && away);
+  const isAway = async () =>
+    (await names()).names.some(({ name, offline }) => name === "h3c1.weave.internal" && offline);
   await labKill(lab.name, "h3", "host");
   await soon(isAway).toBe(true);
   expect(await dig("h3c1")).toBe(lab.address("h3c1"));

@@ -39,9 +39,9 @@ const pings = async (from: End, to: End) =>
 
 /** The node's verdict must agree with the packets. */
 async function passes(from: End, to: End): Promise<boolean> {
-  const question = { from: from.address, to: to.address, protocol: "TCP", port: 80 } as const;
+  const query = { from: from.address, to: to.address, protocol: "TCP", port: 80 } as const;
   const isAnswered = await pings(from, to);
-  expect(await outcomesOn(lab, "h2", [question])).toMatchObject([{ verdict: isAnswered ? "allowed" : "denied" }]);
+  expect(await outcomesOn(lab, "h2", [query])).toMatchObject([{ verdict: isAnswered ? "allowed" : "denied" }]);
   return isAnswered;
 }
 

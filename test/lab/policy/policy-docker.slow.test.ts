@@ -40,13 +40,13 @@ interface Box {
 }
 
 /** `asked`: the host that gives the verdict, and the client's address as a user would give it there. */
-interface Question extends Probe {
+interface Query extends Probe {
   readonly kind: string;
   readonly asked: readonly [host: string, from: string];
 }
 
 const boxes: Box[] = [];
-let questions: readonly Question[];
+let queries: readonly Query[];
 let prober: PolicyProber;
 let applied: readonly string[] = [];
 
@@ -81,10 +81,10 @@ async function startHost(host: string, number: number): Promise<void> {
 }
 
 /** Every kind of connection that works without policies. */
-function questionsOf(meshAddresses: Readonly<Record<string, string>>): readonly Question[] {
-  const all: Question[] = [];
+function questionsOf(meshAddresses: Readonly<Record<string, string>>): readonly Query[] {
+  const all: Query[] = [];
   type Some = readonly Pick<Probe, "protocol" | "port">[];
-  const ask = (kind: string, from: string, to: string, asked: Question["asked"], some: Some = services) =>
+  const ask = (kind: string, from: string, to: string, asked: Query["asked"], some: Some = services) =>
     all.push(...some.map((service) => ({ kind, from, to, asked, ...service })));
   for (const { host, name, ipv4, ipv6, egressAddress, floating } of boxes) {
     const other = host === "h1" ? "h2" : "h1";
@@ -118,7 +118,7 @@ beforeAll(async () => {
   await Promise.all(hosts.map((host, at) => startHost(host, at + 1)));
   boxes.sort((a, b) => a.name.localeCompare(b.name));
   const meshAddresses = { h1: await lab.hostAddress("h1"), h2: await lab.hostAddress("h2") };
-  questions = questionsOf(meshAddresses);
+  queries = questionsOf(meshAddresses);
   const end = (netns: string, ...addresses: string[]) => ({ netns, addresses, ipv6: [] });
   const ends = [
     ...boxes.map((one) => end(one.netns, one.ipv4, one.ipv6, one.egressAddress, ...one.floating)),
@@ -167,7 +167,7 @@ function recordedAs({
   from,
   to,
   port,
-}: Question): readonly (readonly [from: string | null, to: string, port: number])[] {
+}: Query): readonly (readonly [from: string | null, to: string, port: number])[] {
   if (!/publishe|loopback/.test(kind)) return [[from, to, port]];
   const client = boxes.find(({ egressAddress }) => egressAddress === from);
   const host = hosts.find((name, at) => to === siteAddressOf(name) || from === `127.0.0.${at + 1}`) ?? client?.host;
@@ -185,52 +185,52 @@ function recordedAs({
 }
 
 /** Describes the questions on which the dry run and the packets disagree. */
-function misjudged(refused: readonly PlannedConnectionView[], passed: readonly Question[]): readonly string[] {
-  return questions.flatMap((question) => {
-    const rows = recordedAs(question).flatMap(([from, to, port]) =>
+function misjudged(refused: readonly PlannedConnectionView[], passed: readonly Query[]): readonly string[] {
+  return queries.flatMap((query) => {
+    const rows = recordedAs(query).flatMap(([from, to, port]) =>
       refused.filter(
         (row) =>
           row.from.address === from &&
           row.to.address === to &&
           row.port === port &&
-          row.protocol === question.protocol.toLowerCase(),
+          row.protocol === query.protocol.toLowerCase(),
       ),
     );
-    const hasPassed = passed.includes(question);
+    const hasPassed = passed.includes(query);
     // The record does not have a visitor's address, so "some visitors" fits either outcome.
     if (rows.some(({ partly }) => partly) || hasPassed === (rows.length === 0)) return [];
-    return `${question.kind}: ${question.from} to ${question.to}:${question.port}, passed: ${hasPassed}`;
+    return `${query.kind}: ${query.from} to ${query.to}:${query.port}, passed: ${hasPassed}`;
   });
 }
 
 /** Returns the questions that packets passed. */
-async function compare(what: string): Promise<readonly Question[]> {
+async function compare(what: string): Promise<readonly Query[]> {
   const allowed = new Set<Probe>();
-  for (const [host, some] of Map.groupBy(questions, ({ asked }) => asked[0])) {
+  for (const [host, some] of Map.groupBy(queries, ({ asked }) => asked[0])) {
     const outcomes = await outcomesOn(
       lab,
       host,
-      some.map((question) => ({ ...question, from: question.asked[1] })),
+      some.map((query) => ({ ...query, from: query.asked[1] })),
     );
     expect(
       outcomes.filter(({ verdict }) => verdict === "unknown"),
       what,
     ).toEqual([]);
-    for (const [at, question] of some.entries()) if (outcomes[at]?.verdict === "allowed") allowed.add(question);
+    for (const [at, query] of some.entries()) if (outcomes[at]?.verdict === "allowed") allowed.add(query);
   }
-  const answers = await answersTo(prober, questions, (probe) => allowed.has(probe));
-  const wrong = questions.filter((one, at) => answers[at] !== allowed.has(one));
+  const answers = await answersTo(prober, queries, (probe) => allowed.has(probe));
+  const wrong = queries.filter((one, at) => answers[at] !== allowed.has(one));
   expect(
     wrong.map((one) => `${one.kind}: ${one.from} to ${one.to}:${one.port}, allowed: ${allowed.has(one)}`),
     what,
   ).toEqual([]);
-  return questions.filter((one) => allowed.has(one));
+  return queries.filter((one) => allowed.has(one));
 }
 
 test("every kind of connection works without policies, and none where they allow nothing, also by link-local addresses", async () => {
   const gateway = `${/inet6 (fe80[^/]+)/.exec(await sh("h1", "ip address show docker_gwbridge"))?.[1]}%eth1`;
   await inside(box("web1"), "sysctl net.ipv6.conf.eth1.accept_dad=0 net.ipv6.conf.eth1.disable_ipv6=0");
-  expect(await compare("no policies")).toHaveLength(questions.length);
+  expect(await compare("no policies")).toHaveLength(queries.length);
   await soon(() => pings(box("web1"), gateway)).toBe(true);
   await soon(async () => misjudged(await deniedWith(jail), [])).toEqual([]);
   await replacePolicies(jail);
@@ -273,8 +273,8 @@ test("weave status prints a rule that opens a closed published port, and not to 
   await lab.ok("h1", "weave", "apply", "-f", file);
   await lab.settled();
   for (const host of hosts) await soon(() => status(host)).not.toContain("closes the published port");
-  const isVisit = ({ kind, from }: Question) => kind === "a published port" || from === "127.0.0.1";
-  expect((await compare("opened")).filter(({ from }) => from !== "127.0.0.2")).toEqual(questions.filter(isVisit));
+  const isVisit = ({ kind, from }: Query) => kind === "a published port" || from === "127.0.0.1";
+  expect((await compare("opened")).filter(({ from }) => from !== "127.0.0.2")).toEqual(queries.filter(isVisit));
 });
 
 test("weave policy explain and the dry run agree with real packets under random policies", {
@@ -282,7 +282,7 @@ test("weave policy explain and the dry run agree with real packets under random 
 }, async () => {
   const outside = [machine, internet, "172.21.1.1", "172.22.1.2", ...hosts.map(siteAddressOf), "10.32.9.1"];
   const places = [...boxes.map(({ ipv4, ipv6 }): Place => [ipv4, ipv6]), ...outside.map((one): Place => [one, one])];
-  const passed: Question[] = [];
+  const passed: Query[] = [];
   for (let round = 0; round < rounds; round++) {
     const random = seededRandom(round);
     const drawn = drawObjects(random, { namespaces: 2, pods: 0, policies: 4 }, places);
@@ -306,7 +306,7 @@ test("weave policy explain and the dry run agree with real packets under random 
     expect(misjudged(refused, passedNow), `the dry run of round ${round}`).toEqual([]);
     passed.push(...passedNow);
   }
-  for (const [kind, all] of Map.groupBy(questions, (one) => one.kind))
+  for (const [kind, all] of Map.groupBy(queries, (one) => one.kind))
     expect([0, rounds * all.length], kind).not.toContain(passed.filter((one) => one.kind === kind).length);
 });
 
@@ -424,8 +424,8 @@ test("flows keep the names and verdicts of containers that ended at once, and wh
     const flows = ofClient.flows.filter(({ port }) => port === 6379);
     const rows = flows.map(({ from, to, verdict }) => `${from.name} ${to.name} ${verdict}`);
     // The server's host really drops a worker's first packet if that arrives before its labels.
-    const judged = rows.filter((row) => host === "h1" || !/^worker.* denied/.test(row)).toSorted();
-    expect(judged, `${host}: ${JSON.stringify(flows)}`).toEqual([
+    const evaluated = rows.filter((row) => host === "h1" || !/^worker.* denied/.test(row)).toSorted();
+    expect(evaluated, `${host}: ${JSON.stringify(flows)}`).toEqual([
       "intruder once2 denied",
       "worker1 once1 allowed",
       "worker2 once2 allowed",
@@ -437,7 +437,7 @@ test("docker-proxy takes no visitor past a policy when Docker's rules are gone",
   // It admits the host, and so the proxy.
   const ingress = [{ from: [{ ipBlock: { cidr: "0.0.0.0/0" } }] }];
   await replacePolicies(["n0", "n1"].map((namespace) => networkPolicy(`${namespace}/open`, { ingress })));
-  const visits = questions.filter(({ kind, from }) => kind === "a published port" && from === internet);
+  const visits = queries.filter(({ kind, from }) => kind === "a published port" && from === internet);
   expect(new Set(await answersTo(prober, visits, () => true))).toEqual(new Set([true]));
   for (const host of hosts) await lab.ok(host, "iptables", "--table=nat", "--flush", "PREROUTING");
   expect(new Set(await answersTo(prober, visits, () => false))).toEqual(new Set([false]));

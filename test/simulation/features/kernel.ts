@@ -45,7 +45,7 @@ export function kernelPlatform(
           if (wanted !== undefined || Object.values(state).some(Boolean)) wanted = state;
         },
         // No other program changes the model's routes.
-        doubt: () => false,
+        invalidate: () => false,
         async write() {
           const state = wanted;
           if (state === undefined || isDeepStrictEqual(state, machine.routing.get(owner))) return "unchanged";

@@ -314,7 +314,7 @@ test.for(["transfers", "usage"])("the ring with the most %s of one host", (kind)
           },
         ]
       : times(tokensMax - 1, (at) => ({
-          kind: "gift",
+          kind: "transfer",
           owner: reader.identity.key,
           prefix: { address: range.address + 2 * at, prefixLength: 32 },
         }));

@@ -122,7 +122,7 @@ export function simulatedPlatform(site: SiteView, router: RouterView): Platform 
     },
     sources: { outsideAddresses: () => inKernel(() => ({ addresses: [], networks: [] })) },
     bridgeProblem: async () => undefined,
-    restAfterWork() {},
+    collectGarbageAfterWork() {},
   };
 }
 

@@ -27,7 +27,7 @@ type Running = Site & { readonly router: FeatureRouter };
 type Rule = (site: Running, all: readonly Running[]) => Iterable<string>;
 
 /** The slowest task of a feature runs every 20 s. */
-const patienceMs: Millis = 25_000;
+const timeoutMs: Millis = 25_000;
 const checkEveryMs: Millis = 500;
 /** Down for less than the silence after which another LAN port takes over. */
 const restart = { downMs: 500, watchedMs: 3_000 };
@@ -49,7 +49,7 @@ export function checkFeatures(world: World, sites: readonly Site[]): void {
     sendersAreKnown,
     hasSettled,
   ];
-  const end = world.time.now + patienceMs;
+  const end = world.time.now + timeoutMs;
   while (world.time.now < end && brokenRules(world, sites, rules).length > 0)
     world.time.runUntil(world.time.now + checkEveryMs);
   for (const rule of brokenRules(world, sites, rules)) world.violate(rule);
@@ -68,7 +68,7 @@ export function checkBarriersReturn(world: World, sites: readonly Site[]): void 
       world.violate(`at rest the barrier of ${site.host.name} reports ${JSON.stringify(result)}`);
   };
   for (const site of waiting) site.host.run(() => void callBarrier(site));
-  world.runUntil(() => waiting.size === 0, patienceMs);
+  world.runUntil(() => waiting.size === 0, timeoutMs);
 }
 
 /** A host keeps the names and labels of the others while it reaches none of them, also over its own reboot. */
@@ -250,8 +250,8 @@ function* namesResolve(site: Running, all: readonly Running[]): Iterable<string>
       const records = site.router.features.names.server.index.seenFrom([network]).named(`${name}.${domain}`) ?? [];
       const found = records.flatMap(({ addresses, isAway }) => (isAway ? [] : addresses));
       const named = containers.filter((one) => one.name === name && one.attachment.network === network);
-      for (const { address, isDoubtful } of named)
-        if (!isDoubtful && !found.includes(address)) yield `the name ${name} does not resolve to ${address}`;
+      for (const { address, isUncertain } of named)
+        if (!isUncertain && !found.includes(address)) yield `the name ${name} does not resolve to ${address}`;
       for (const address of found)
         if (!named.some((one) => one.address === address))
           yield `the name ${name} resolves to ${address}, which no such container has`;

@@ -32,9 +32,9 @@ export function* servicesLead(site: RunningView, all: readonly RunningView[]): I
     const translations = translationsIn(site.machine, id);
     const addressOf = (name: string) => services.find((service) => service.name.startsWith(`${name}.`))?.address ?? "";
     if (services.length === 0 && translations !== undefined) yield `${id} has the rules of services, but no service`;
-    for (const { name, address, isDoubtful } of neighbours) {
-      const isService = neighbours.some((other) => other.name === name && other.isService && !other.isDoubtful);
-      if (isService && !isDoubtful && !translations?.[addressOf(name)]?.includes(address))
+    for (const { name, address, isUncertain } of neighbours) {
+      const isService = neighbours.some((other) => other.name === name && other.isService && !other.isUncertain);
+      if (isService && !isUncertain && !translations?.[addressOf(name)]?.includes(address))
         yield `in ${id} the service ${name} does not lead to ${address}`;
     }
     for (const [service, replicas] of Object.entries(translations ?? {}))

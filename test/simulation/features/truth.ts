@@ -20,7 +20,7 @@ export interface Placed extends Container {
   readonly site: SiteView;
   readonly address: string;
   /** Hosts need not know its name and label: its host no longer owns its address. */
-  readonly isDoubtful: boolean;
+  readonly isUncertain: boolean;
 }
 
 export function containersOf({ router }: RunningView, all: readonly RunningView[]): readonly Placed[] {
@@ -28,14 +28,14 @@ export function containersOf({ router }: RunningView, all: readonly RunningView[
   return all.flatMap((site) =>
     Array.from(site.machine.containers.values(), (container) => {
       const address = addressOf(container.attachment);
-      const isDoubtful = addressOwners?.isOwner(site.host.identity.key, address) !== true;
-      return { ...container, site, address, isDoubtful };
+      const isUncertain = addressOwners?.isOwner(site.host.identity.key, address) !== true;
+      return { ...container, site, address, isUncertain };
     }),
   );
 }
 
 export function withOwnAddress(all: readonly Placed[]): readonly Placed[] {
-  return all.filter((one) => !one.isDoubtful && all.every((other) => other === one || other.address !== one.address));
+  return all.filter((one) => !one.isUncertain && all.every((other) => other === one || other.address !== one.address));
 }
 
 interface Selecting {

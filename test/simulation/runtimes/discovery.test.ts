@@ -6,7 +6,7 @@ import type { Crypto } from "../../../crypto/crypto.ts";
 import { realCrypto } from "../../../crypto/primitives.ts";
 import { wholeOf } from "../../../features/policy/compiler/rule-set.ts";
 import { clusterSelectedLabels } from "../../../features/policy/selected-labels.ts";
-import { labelQuestionsPerSecondMax } from "../../../gossip/survey/label-messages.ts";
+import { labelQueriesPerSecondMax } from "../../../gossip/survey/label-messages.ts";
 import { confinedNetwork } from "../confinements.ts";
 import { passes } from "../features/truth.ts";
 import { inOwnTask } from "../promises.ts";
@@ -210,7 +210,7 @@ test(
 test(
   "a host that is confined to another network gets no labels, and loses those that it had",
   story(([proxy, home, other], { world }) => {
-    expect(answersTo(other, home, "web", 50)).toBe(labelQuestionsPerSecondMax);
+    expect(answersTo(other, home, "web", 50)).toBe(labelQueriesPerSecondMax);
     other.serve(home);
     expect([other.names(), other.stores(token)]).toEqual([["web@h2"], true]);
     world.operator.confinements.set(other.site.host, confinedNetwork);
@@ -238,7 +238,7 @@ test(
     // The member sees the question as a relay would, and answers before the container's host.
     home.router.context.survey.watch((output) => {
       if (output.kind !== "labels-wanted") return;
-      other.router.context.survey.send({ kind: "labels", host: proxy.key, question: output.question, page });
+      other.router.context.survey.send({ kind: "labels", host: proxy.key, query: output.query, page });
     });
     const details = home.router.table.all()[0]?.shared;
     const page = utf8Encode(JSON.stringify([{ ...details, labels: { forged: "true" } }]));

@@ -279,10 +279,10 @@ export class DockerDaemon extends DockerModel {
     };
     return {
       find: () => (current().#phase === "running" ? { pid: current().#pid } : undefined),
-      ask: (path, question) =>
+      ask: (path, query) =>
         request((daemon) => {
           const id = /^\/containers\/(\w+)\/start$/.exec(path)?.[1];
-          if (id === undefined) return daemon.apiFor(router).ask(path, question);
+          if (id === undefined) return daemon.apiFor(router).ask(path, query);
           return daemon.answer(router, () => daemon.#answerStart(id));
         }),
       watch: (filters, take) => request((daemon) => daemon.apiFor(router).watch(filters, take)),

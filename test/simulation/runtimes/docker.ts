@@ -195,8 +195,8 @@ export class DockerModel extends Runtime {
     return {
       // Without a process the router reads no file of the real machine.
       find: () => ({ pid: undefined }),
-      ask: async (path, question) => {
-        const timeoutMs = question?.timeoutMs ?? 5_000;
+      ask: async (path, query) => {
+        const timeoutMs = query?.timeoutMs ?? 5_000;
         if (path === "/version") return { status: 200, text: `{"Version":"${this.isOld ? "20.10.24" : "28.5.2"}"}` };
         // The model has no stop signals, so it has no past events.
         if (path.startsWith("/events")) return { status: 200, text: "" };

@@ -29,7 +29,7 @@ export interface ModelContainer extends Settings {
 export class CallFailed extends Error {}
 
 /** As long as a runtime waits for a plugin that is not there. */
-const patienceMs: Millis = 1_500;
+const timeoutMs: Millis = 1_500;
 
 export abstract class Runtime {
   /** By name. */
@@ -221,7 +221,7 @@ export abstract class Runtime {
   }
 
   async #deliver<Answer>(send: (api: Handlers, signal: AbortSignal, router: RouterView) => Answer | Promise<Answer>) {
-    for (let waited = 0; !this.site.router?.isReady && waited < patienceMs; waited += 100) await this.sleep(100);
+    for (let waited = 0; !this.site.router?.isReady && waited < timeoutMs; waited += 100) await this.sleep(100);
     const { router } = this.site;
     if (!router?.isReady) throw new CallFailed("no router runs");
     router.barrierChecker.received();

@@ -29,17 +29,17 @@ export function sh(script: string): string {
 
 type Maybe<T> = T | undefined | false;
 
-/** Waits until `check` returns a true value; fails with `what` after `patienceMs`. */
+/** Waits until `check` returns a true value; fails with `what` after `timeoutMs`. */
 export async function until<T>(
   what: string,
   check: () => Maybe<T> | Promise<Maybe<T>>,
-  patienceMs = 30_000,
+  timeoutMs = 30_000,
 ): Promise<T> {
-  const deadline = performance.now() + patienceMs;
+  const deadline = performance.now() + timeoutMs;
   for (;;) {
     const value = await check();
     if (value) return value;
-    if (performance.now() > deadline) throw new Error(`waited ${patienceMs} ms for: ${what}`);
+    if (performance.now() > deadline) throw new Error(`waited ${timeoutMs} ms for: ${what}`);
     await sleep(20);
   }
 }

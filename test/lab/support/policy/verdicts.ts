@@ -2,7 +2,7 @@
 import type { DecisionProtocol, OutcomeView } from "../../../../api/decision.ts";
 import type { ContainerLab } from "../container-lab.ts";
 
-interface Question {
+interface Query {
   /** The source address. */
   readonly from: string;
   readonly to: string;
@@ -13,9 +13,9 @@ interface Question {
 export async function outcomesOn(
   lab: Pick<ContainerLab, "client">,
   host: string,
-  questions: readonly Question[],
+  queries: readonly Query[],
 ): Promise<readonly OutcomeView[]> {
-  const connections = questions.map(({ from, to, protocol, port }) => ({
+  const connections = queries.map(({ from, to, protocol, port }) => ({
     from: { kind: "address", address: from } as const,
     to,
     protocol: protocol.toLowerCase() as DecisionProtocol,

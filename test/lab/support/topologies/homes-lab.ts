@@ -13,7 +13,7 @@ import { until } from "../mesh-lab.ts";
 
 export const natTimeoutMs = 30_000;
 /** For a busy machine. */
-const patienceMs = 120_000;
+const defaultTimeoutMs = 120_000;
 let labsMade = 0;
 
 export type HomesLab = Awaited<ReturnType<typeof homesLab>>;
@@ -23,10 +23,12 @@ export async function homesLab(kinds: readonly NatKind[], launchFlags: readonly 
   const name = `t${process.pid}-h${++labsMade}`;
   const nats = Object.fromEntries(kinds.map((kind, at) => [`h${at + 2}`, kind]));
   const mesh = { hosts: kinds.length + 1, containers: 1, topology: "full", encrypt: true, launchFlags } as const;
-  await labUp({ name, ...mesh, nats, natTimeoutSeconds: natTimeoutMs / 1_000, timeoutMs: 2 * patienceMs });
+  await labUp({ name, ...mesh, nats, natTimeoutSeconds: natTimeoutMs / 1_000, timeoutMs: 2 * defaultTimeoutMs });
   const lab = await readLab(name);
   const run = async (member: string, script: string) =>
-    labRun(await withMeshDns({ lab: name, member, command: "sh", args: ["-ec", script] }), { timeoutMs: patienceMs });
+    labRun(await withMeshDns({ lab: name, member, command: "sh", args: ["-ec", script] }), {
+      timeoutMs: defaultTimeoutMs,
+    });
   const happens = (what: string, check: () => Promise<boolean>, timeoutMs: number) =>
     until(check, { what, timeoutMs, everyMs: 500 }).catch((error: Error) => {
       if (error.message.includes(`in vain for ${what}`)) return false;
@@ -49,7 +51,7 @@ export async function homesLab(kinds: readonly NatKind[], launchFlags: readonly 
     stores: (host: string, address: string) =>
       until(async () => contacts(host).find((contact) => contact.host === address), {
         what: `${host} to store ${address}`,
-        timeoutMs: patienceMs,
+        timeoutMs: defaultTimeoutMs,
         everyMs: 250,
       }),
     host: (host: string) => hostNamed(lab, host),
@@ -60,14 +62,14 @@ export async function homesLab(kinds: readonly NatKind[], launchFlags: readonly 
       return stdout;
     },
     /** Waits until `from` has a direct path to `to`. It causes no traffic. */
-    becomesDirect: (from: string, to: string, timeoutMs = patienceMs) =>
+    becomesDirect: (from: string, to: string, timeoutMs = defaultTimeoutMs) =>
       happens(
         "a direct path",
         async () => (await clientOf(hostNamed(lab, from)).call("GET /v1/trace", { to })).path === "sleeve",
         timeoutMs,
       ),
     /** Gives the container of `to` a new name, and waits until that of `from` reaches it by this name. */
-    async talk(from: string, to: string, timeoutMs = patienceMs) {
+    async talk(from: string, to: string, timeoutMs = defaultTimeoutMs) {
       const fresh = `name${Math.round(performance.now())}`;
       const host = hostNamed(lab, to);
       await clientOf(host).call("POST /v1/containers", {
@@ -84,7 +86,7 @@ export async function homesLab(kinds: readonly NatKind[], launchFlags: readonly 
     /** A power cut of these homes and their NATs. */
     async reboot(...hosts: string[]) {
       for (const host of hosts) await labKill(name, host, "host");
-      await Promise.all(hosts.map((host) => labStart(name, host, { timeoutMs: patienceMs })));
+      await Promise.all(hosts.map((host) => labStart(name, host, { timeoutMs: defaultTimeoutMs })));
     },
     [Symbol.asyncDispose]: async () => void (await labDown(name)),
   };

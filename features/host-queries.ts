@@ -6,7 +6,7 @@ import type { PeerKey } from "../base/host-id.ts";
 import type { Clock, Millis } from "../base/time.ts";
 import { atMost, oneAtATime } from "../host/serialize.ts";
 
-export interface QuestionDeps {
+export interface QueryDeps {
   readonly clock: Pick<Clock, "now" | "after">;
   present(): ReadonlySet<PeerKey>;
 }
@@ -24,17 +24,17 @@ const triesMax = 3;
  */
 const roundMsMax: Millis = 45_000;
 
-export class HostQuestions<Answer> {
-  readonly #deps: QuestionDeps;
-  readonly #patienceMs: Millis;
+export class HostQueries<Answer> {
+  readonly #deps: QueryDeps;
+  readonly #timeoutMs: Millis;
   readonly #waiting = new Map<PeerKey, (answer: Answer) => void>();
   /** Runs one round of requests at a time, because gossip/survey keeps only one open request for each host. */
   readonly #serialize = oneAtATime();
 
-  /** @param patienceMs how long to wait for an answer before repeating the request */
-  constructor(deps: QuestionDeps, patienceMs: Millis) {
+  /** @param timeoutMs how long to wait for an answer before repeating the request */
+  constructor(deps: QueryDeps, timeoutMs: Millis) {
     this.#deps = deps;
-    this.#patienceMs = patienceMs;
+    this.#timeoutMs = timeoutMs;
   }
 
   /**
@@ -59,7 +59,7 @@ export class HostQuestions<Answer> {
     const { clock } = this.#deps;
     for (let tries = 0; tries < triesMax && this.#deps.present().has(host) && clock.now() < endAt; tries++) {
       const { promise, resolve } = Promise.withResolvers<Answer | undefined>();
-      const cancel = clock.after(this.#patienceMs, () => resolve(undefined));
+      const cancel = clock.after(this.#timeoutMs, () => resolve(undefined));
       this.#waiting.set(host, resolve);
       send();
       const answer = await promise;

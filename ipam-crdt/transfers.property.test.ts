@@ -1,6 +1,6 @@
 /**
  * The ring with a member that signs anything. Honest hosts give addresses to each other, exchange a
- * part of their records in any order, and an admin confirms gifts. An honest host keeps the addresses that it did not
+ * part of their records in any order, and an admin confirms transfers. An honest host keeps the addresses that it did not
  * give away. That includes those it got from the liar, once the admins have had their turn. For a long run set
  * `WEAVE_TEST_CASES` and pass `--testTimeout 0`.
  */
@@ -63,7 +63,7 @@ const prefix = fc
   .map(({ prefixLength, at }) => ({ address: range.address + at - (at % 2 ** (32 - prefixLength)), prefixLength }));
 const lie = fc
   .record({
-    kind: fc.constantFrom("gift", "gift", "token", "decision", "usage"),
+    kind: fc.constantFrom("transfer", "transfer", "token", "decision", "usage"),
     prefix,
     owner: fc.nat(liar),
     epoch: fc.constantFrom(0, 0, 0, 1, 80_000),
@@ -71,13 +71,13 @@ const lie = fc
   })
   .map(({ kind, prefix: where, owner: index, ...order }): { content: RingContent; epoch: number; version: number } => {
     const owner = keys[index] as (typeof keys)[number];
-    if (kind === "gift" || kind === "token") return { content: { kind, prefix: where, owner }, ...order };
+    if (kind === "transfer" || kind === "token") return { content: { kind, prefix: where, owner }, ...order };
     if (kind === "usage") return { content: { kind, blocks: [], floating: [], borrowed: [] }, ...order };
     const owners = new Map([[ownerId(owner), 0]]);
     return { content: { kind: "decision", owners }, epoch: order.epoch + 1, version: 1 };
   });
-/** A gift that is likely to count: 2^`bits` addresses around one of the liar's share, `steps` newer than their claim. */
-const aimedGift = fc.record({
+/** A transfer that is likely to count: 2^`bits` addresses around one of the liar's share, `steps` newer than their claim. */
+const aimedTransfer = fc.record({
   kind: fc.constant("aim" as const),
   to: host,
   at: fc.nat(sizeOf([liarsShare]) - 1),
@@ -86,7 +86,7 @@ const aimedGift = fc.record({
   steps: fc.constantFrom<number>(-1, 0, 0, 1, 1, 1, 5),
 });
 const step = fc.oneof(
-  { weight: 5, arbitrary: aimedGift },
+  { weight: 5, arbitrary: aimedTransfer },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant("settle" as const) }) },
   {
     weight: 4,
@@ -126,7 +126,7 @@ class Mesh {
   }
 
   /** Those that the first admin has. */
-  transfers(kind: "token" | "gift"): readonly (RingRecord & Range)[] {
+  recordsOfKind(kind: "token" | "transfer"): readonly (RingRecord & Range)[] {
     return [...(this.at(0).ring?.records.records() ?? [])].flatMap((record) =>
       record.value.kind === kind ? [{ ...record, ...rangeOfCidr(record.value.prefix) }] : [],
     );
@@ -161,7 +161,7 @@ class Mesh {
         const { epoch, version: before } = this.claimOf(around.address, one.to);
         const version = versionStep * Math.max(1, Math.floor(before / versionStep) + one.steps);
         const owner = keys[one.owner] as (typeof keys)[number];
-        const content = { kind: "gift", prefix: { ...around, address: networkOf(around) }, owner } as const;
+        const content = { kind: "transfer", prefix: { ...around, address: networkOf(around) }, owner } as const;
         this.play({ kind: "lie", to: one.to, lies: [{ content, epoch, version }] });
         return;
       }
@@ -201,11 +201,13 @@ class Mesh {
     this.meet();
     this.confirm(0);
     this.meet();
-    const gifts = this.transfers("gift").filter(({ author }) => author !== keys[liar]);
+    const transfers = this.recordsOfKind("transfer").filter(({ author }) => author !== keys[liar]);
     for (const [at, owner] of this.owners.entries()) {
       const claim = this.claimOf(range.address + at);
-      // An honest gift that the liar made void counts again if its author gets the address: `give` does not model that.
-      const isPromised = gifts.some((gift) => contains(gift, range.address + at) && compareClaimAge(gift, claim) > 0);
+      // An honest transfer that the liar made void counts again if its author gets the address: `give` does not model that.
+      const isPromised = transfers.some(
+        (transfer) => contains(transfer, range.address + at) && compareClaimAge(transfer, claim) > 0,
+      );
       if (owner === liar && claim.owners.length === 1 && !isPromised)
         this.owners[at] = keys.indexOf(claim.owners[0] as (typeof keys)[number]);
     }
@@ -232,13 +234,15 @@ class Mesh {
     }
   }
 
-  /** Only disputes still depend on gifts. Gifts go, unless the liar had their addresses or a part has a newer token. */
+  /** Only disputes still depend on transfers. Transfers go, unless the liar had their addresses or a part has a newer token. */
   checkConfirmed(): void {
-    expect(this.at(0).ownership?.claims.filter(({ gift, owners }) => gift && owners.length === 1)).toEqual([]);
-    for (const gift of this.transfers("gift")) {
-      const isSplit = this.transfers("token").some((token) => covers(gift, token) && compareClaimAge(token, gift) > 0);
-      if (gift.author === keys[liar] || isSplit) continue;
-      expect(this.owners.slice(gift.start - range.address, gift.end - range.address)).toContain(liar);
+    expect(this.at(0).ownership?.claims.filter(({ transfer, owners }) => transfer && owners.length === 1)).toEqual([]);
+    for (const transfer of this.recordsOfKind("transfer")) {
+      const isSplit = this.recordsOfKind("token").some(
+        (token) => covers(transfer, token) && compareClaimAge(token, transfer) > 0,
+      );
+      if (transfer.author === keys[liar] || isSplit) continue;
+      expect(this.owners.slice(transfer.start - range.address, transfer.end - range.address)).toContain(liar);
     }
   }
 }
@@ -285,7 +289,7 @@ it("an address stays with its honest owner from the moment that the only active 
     fc.property(fc.array(ofOneAdmin, { maxLength: 40, size: "max" }), (steps) => {
       const mesh = new Mesh();
       const confirmed = new Map<number, string>();
-      /** "KEY ADDRESS" of each honest gift: nothing is promised to its author any more. */
+      /** "KEY ADDRESS" of each honest transfer: nothing is promised to its author any more. */
       const given = new Set<string>();
       const expectKept = (viewer: number) => {
         for (const [address, owner] of confirmed)
@@ -295,8 +299,8 @@ it("an address stays with its honest owner from the moment that the only active 
         for (const address of givenIn(mesh, one)) if ("from" in one) given.add(`${keys[one.from]} ${address}`);
         expectKept(0);
         for (const address of addresses) {
-          const { owners, gift } = mesh.claimOf(address);
-          if (!gift && owners.length === 1 && owners[0] !== keys[liar]) confirmed.set(address, owners.join());
+          const { owners, transfer } = mesh.claimOf(address);
+          if (!transfer && owners.length === 1 && owners[0] !== keys[liar]) confirmed.set(address, owners.join());
         }
       }
       mesh.meet();
@@ -322,12 +326,15 @@ it.each<[string, Step[]]>([
   ["gave a part twice", [gives(victim, { bits: 1 }), gives(victim, { at: 1 }), settle, gives(liar, {})]],
   ["disputed another part", [gives(victim, { bits: 1 }), gives(liar, { at: 1 }), settle, gives(liar, {})]],
   ["gave to itself with the same version", [gives(liar, { bits: 1 }), gives(victim, { steps: 0 }), settle]],
-  ["signs a wider gift as old as the confirmed one", [gives(victim, {}), settle, gives(liar, { bits: 1, steps: 0 })]],
+  [
+    "signs a wider transfer as old as the confirmed one",
+    [gives(victim, {}), settle, gives(liar, { bits: 1, steps: 0 })],
+  ],
 ])("a member gets no address back if it %s", (_, steps) => {
   expect(check(steps).claimOf(liarsShare.start).owners).toEqual([keys[victim]]);
 });
 
-it("a member gets no address back by a gift as old as the token with which an admin passed it on", () => {
+it("a member gets no address back by a transfer as old as the token with which an admin passed it on", () => {
   const mesh = check([gives(0, {})]);
   const { start } = liarsShare;
   mesh.at(0).assign([{ start, end: start + 1 }], keys[victim] as (typeof keys)[number]);
@@ -335,11 +342,11 @@ it("a member gets no address back by a gift as old as the token with which an ad
   expect(mesh.claimOf(start).owners).toEqual([keys[victim]]);
 });
 
-it("a member can take back a gift that no admin has confirmed, as docs/reference/threats.md says", () => {
+it("a member can take back a transfer that no admin has confirmed, as docs/reference/threats.md says", () => {
   expect(check([gives(victim, {}), gives(liar, {})]).claimOf(liarsShare.start).owners).toEqual([keys[liar]]);
 });
 
-it("a member can take back a confirmed gift through a second admin that lacks the token", () => {
+it("a member can take back a confirmed transfer through a second admin that lacks the token", () => {
   const mesh = new Mesh();
   mesh.play(gives(victim, {}));
   mesh.send(victim, 0);

@@ -1,4 +1,4 @@
-/** A member sends gifts that were not requested, while no admin runs, and takes them back later. */
+/** A member sends transfers that were not requested, while no admin runs, and takes them back later. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Cidr, networkOf } from "../base/address.ts";
@@ -23,7 +23,7 @@ function mesh() {
   const status = () => node.ipam!.status();
   const transfer = (from: number, to: number, prefix: Cidr, version: number) => {
     const meshId = status().meshId!;
-    const content = encodeContent({ kind: from === admin ? "token" : "gift", prefix, owner: world.keyOf(to) });
+    const content = encodeContent({ kind: from === admin ? "token" : "transfer", prefix, owner: world.keyOf(to) });
     const domain = { kind: ringKindName, context: meshId };
     const record = signRecord(crypto, world.node(from).identity, domain, { epoch: 0, version, content });
     const payload = encodeRingDelta({ meshId, genesis: new Uint8Array(0), records: encodeRecords([record]) });
@@ -34,21 +34,21 @@ function mesh() {
   return { world, status, transfer };
 }
 
-test("containers keep their addresses while their host has free confirmed ones, whatever gifts a member takes back", () => {
+test("containers keep their addresses while their host has free confirmed ones, whatever transfers a member takes back", () => {
   const prefix = fc.tuple(fc.nat(255), fc.integer({ min: 24, max: 32 })).map(([offset, prefixLength]) => ({
     address: networkOf({ address: small.address + offset, prefixLength }),
     prefixLength,
   }));
-  const gift = fc.record({
+  const transfer = fc.record({
     prefix,
     to: fc.constantFrom(honest, honest, hostile),
     steps: fc.integer({ min: 1, max: 4 }),
   });
   fc.assert(
-    fc.property(fc.array(fc.array(gift, { maxLength: 3 }), { maxLength: 16 }), (rounds) => {
+    fc.property(fc.array(fc.array(transfer, { maxLength: 3 }), { maxLength: 16 }), (rounds) => {
       const { world, status, transfer } = mesh();
-      for (const [round, gifts] of rounds.entries()) {
-        for (const one of gifts) transfer(hostile, one.to, one.prefix, 16 * one.steps);
+      for (const [round, transfers] of rounds.entries()) {
+        for (const one of transfers) transfer(hostile, one.to, one.prefix, 16 * one.steps);
         addressIn(allocated(world, honest, `c${round}`, undefined, 1));
       }
       for (const one of rounds.flat()) transfer(hostile, hostile, one.prefix, 160);
@@ -58,13 +58,13 @@ test("containers keep their addresses while their host has free confirmed ones, 
   );
 });
 
-test("a host without free confirmed addresses uses a gift at once, and shows whether an admin has confirmed it", () => {
+test("a host without free confirmed addresses uses a transfer at once, and shows whether an admin has confirmed it", () => {
   const { world, status, transfer } = mesh();
   transfer(hostile, honest, hostilePart, 32);
   for (let i = 0; i < 17; i++) addressIn(allocated(world, honest, `c${i}`, undefined, 1));
-  const fromGift = [...world.held.keys()].filter((address) => contains(rangeOfCidr(hostilePart), address));
-  expect(fromGift).toHaveLength(1);
-  const origin = () => status().explainAddress(fromGift[0] ?? 0).claims[0]?.origin;
+  const fromTransfer = [...world.held.keys()].filter((address) => contains(rangeOfCidr(hostilePart), address));
+  expect(fromTransfer).toHaveLength(1);
+  const origin = () => status().explainAddress(fromTransfer[0] ?? 0).claims[0]?.origin;
   expect(origin()).toMatchObject({ kind: "unconfirmed", from: world.keyOf(hostile) });
   transfer(admin, honest, hostilePart, 33);
   expect(origin()).toMatchObject({ kind: "confirmed", from: world.keyOf(admin) });

@@ -33,7 +33,7 @@ export interface PlanQueries {
   /** The recorded containers, for `withEndpoints`. */
   readonly endpoints: readonly MeshInterface[];
   /** One question, or for the visitors of a published port one for each address that is tried. */
-  readonly questions: readonly DialledConnection[];
+  readonly queries: readonly DialledConnection[];
 }
 
 /** Returns the names that a recorded server has in the mesh's DNS, without the domain. */
@@ -43,7 +43,7 @@ export interface ServerNames {
 }
 
 /** Returns the function that makes the questions. They are the same for the snapshots before and after a change. */
-export function questionMaker(
+export function queryMaker(
   before: Snapshot,
   after: Snapshot,
   names: ServerNames,
@@ -57,7 +57,7 @@ export function questionMaker(
     const address = to.address ?? "";
     // The record comes from another host, which may be hostile.
     if (parseIp(address) !== address || (from.address !== null && parseIp(from.address) !== from.address))
-      return { endpoints: [], questions: [] };
+      return { endpoints: [], queries: [] };
     // The hosts no longer know by which route a stopped container reached the internet, so only its policies judge it.
     const hasLostRoute = from.ended && isPublicAddress(address as Ip, mesh.ranges);
     const client = endpointOf(mesh, hasLostRoute ? { ...from, isInRange: false } : from, keyOf(from));
@@ -74,13 +74,13 @@ export function questionMaker(
         visitorsToTry([before, after], to, family),
       );
       const publishers = to.isInRange ? publishedAt(before, asked, [to.name ?? "", ...names.of(to)]) : [];
-      const ways = publishers.length > 0 ? publishers : [{ host: keyOf(to), wasTranslated: true }];
-      const questions = ways.flatMap(({ host, ...way }) =>
+      const routes = publishers.length > 0 ? publishers : [{ host: keyOf(to), wasTranslated: true }];
+      const queries = routes.flatMap(({ host, ...route }) =>
         clients.map(
-          (visitor): DialledConnection => ({ ...asked, ...way, from: { kind: "outside", host, address: visitor } }),
+          (visitor): DialledConnection => ({ ...asked, ...route, from: { kind: "outside", host, address: visitor } }),
         ),
       );
-      return { endpoints, questions };
+      return { endpoints, queries };
     }
     let sender: PacketSender = { kind: "host", host: keyOf(from) };
     if (client !== undefined) sender = { kind: "container", endpoint: client };
@@ -88,7 +88,7 @@ export function questionMaker(
       sender = { kind: "outside", host: gatewayOf(before, from.address) ?? keyOf(to), address: from.address };
     // Only a published port leads from anywhere but the host to a container's address on its runtime's bridge.
     const wasTranslated = server?.egressAddress !== undefined && sender.kind !== "host";
-    return { endpoints, questions: [{ ...asked, from: sender, source: from.address, wasTranslated }] };
+    return { endpoints, queries: [{ ...asked, from: sender, source: from.address, wasTranslated }] };
   };
 }
 

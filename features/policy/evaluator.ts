@@ -10,7 +10,7 @@ import { decisionOn, type PolicyDecision, type PolicyEnds, type ProtocolPort, re
 import type { Viewpoints } from "./viewpoint.ts";
 
 /** Returns the policies' verdict on a connection. `from` and `to` are addresses, after destination NAT. */
-export type Judge = (from: string, to: string, service: ProtocolPort | undefined) => PolicyDecision;
+export type Evaluator = (from: string, to: string, service: ProtocolPort | undefined) => PolicyDecision;
 
 /**
  * A policy domain at one moment. The function returns the domain reduced to the pods at a connection's two ends. That
@@ -23,7 +23,7 @@ export type DomainSnapshot = (ends: PolicyEnds) => Cluster;
  * index by address is built on first use, because most snapshots are never read.
  */
 export function snapshotOf(cluster: Cluster): DomainSnapshot {
-  const { judgesHost, podRanges, egressAddresses, namespaces, podGroups, here, policies, resolved } = cluster;
+  const { appliesToHost, podRanges, egressAddresses, namespaces, podGroups, here, policies, resolved } = cluster;
   const all = [...cluster.pods.values()];
   const byAddress = new Map<string, typeof all>();
   return ({ from, to }) => {
@@ -31,14 +31,14 @@ export function snapshotOf(cluster: Cluster): DomainSnapshot {
       for (const pod of all) for (const { text } of pod.addresses) getOrCreate(byAddress, text, () => []).push(pod);
     const concerned = new Set([from, to].flatMap(({ text }) => byAddress.get(text) ?? []));
     const pods = new Map(Array.from(concerned, (pod, at) => [String(at), pod]));
-    return { judgesHost, podRanges, egressAddresses, namespaces, podGroups, here, policies, resolved, pods };
+    return { appliesToHost, podRanges, egressAddresses, namespaces, podGroups, here, policies, resolved, pods };
   };
 }
 
-export function judgeOf(
+export function createEvaluator(
   snapshots: Readonly<Record<PodSource, DomainSnapshot>>,
   readViewpoints: () => Viewpoints,
-): Judge {
+): Evaluator {
   let viewpoints: Viewpoints | undefined;
   return (from, to, service) => {
     viewpoints ??= readViewpoints();

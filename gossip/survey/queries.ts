@@ -2,8 +2,8 @@
  * Asks other hosts for their descriptions while a user looks at the mesh, and keeps the answers. A host is asked again
  * when its description is older than one round of questions to all hosts, and at least a second old.
  *
- * Limits: `asksPerBeat` hosts are asked every `beatMs`, so that 300 hosts are known after 8 s and 1,000 after 25 s.
- * Refreshing runs at half of that rate. A host is asked at most once in `spacingMs`, and again after `patienceMs`
+ * Limits: `asksPerBeat` hosts are asked every `keepaliveMs`, so that 300 hosts are known after 8 s and 1,000 after 25 s.
+ * Refreshing runs at half of that rate. A host is asked at most once in `spacingMs`, and again after `timeoutMs`
  * without an answer. The latest `keptBytesMax` bytes of answers are kept.
  */
 import { bytesEqual } from "../../base/bytes.ts";
@@ -15,12 +15,12 @@ import { boxKeyBytes, boxNonceBytes, decodeDescription, encodeSurveyMessage, typ
 
 /** How long the survey continues after a user last looked at the mesh. */
 const lookMs: Millis = 30_000;
-const beatMs: Millis = 100;
+const keepaliveMs: Millis = 100;
 const asksPerBeat = 4;
 /** The time that each host adds to a round of questions. */
-export const askingMsPerHost: Millis = beatMs / asksPerBeat;
+export const askingMsPerHost: Millis = keepaliveMs / asksPerBeat;
 const spacingMs: Millis = 250;
-const patienceMs: Millis = 5_000;
+const timeoutMs: Millis = 5_000;
 const ageMsLeast: Millis = 1_000;
 /**
  * A description is refreshed after this time multiplied by the number of hosts. So refreshing uses half of the allowed
@@ -31,7 +31,7 @@ const ageMsPerHost: Millis = 2 * askingMsPerHost;
 const keptMs: Millis = 600_000;
 const keptBytesMax = 16 * 1024 * 1024;
 
-interface Question {
+interface Query {
   readonly at: Millis;
   /** The question's nonce, and the secret key that decrypts the answer. Undefined once the answer has arrived. */
   readonly open: { readonly nonce: Uint8Array; readonly secret: Uint8Array } | undefined;
@@ -57,7 +57,7 @@ export class SurveyQueries {
   #owed = new Set<PeerKey>();
   #beatAt: Millis = Number.NEGATIVE_INFINITY;
   /** The last question that was sent to each reachable host. */
-  #questions = new Map<PeerKey, Question>();
+  #queries = new Map<PeerKey, Query>();
 
   constructor(deps: SurveyDeps) {
     this.#deps = deps;
@@ -66,7 +66,7 @@ export class SurveyQueries {
   peers(present: ReadonlySet<PeerKey>): void {
     this.#present = present;
     this.#owed = new Set([...this.#owed].filter((key) => present.has(key)));
-    this.#questions = new Map([...this.#questions].filter(([key]) => present.has(key)));
+    this.#queries = new Map([...this.#queries].filter(([key]) => present.has(key)));
   }
 
   look(now: Millis): readonly SurveyOutput[] {
@@ -97,13 +97,13 @@ export class SurveyQueries {
   answered(now: Millis, source: PeerKey, answer: SurveyAnswer): boolean {
     const { crypto } = this.#deps;
     const { nonce, key } = answer;
-    const question = this.#questions.get(source);
-    if (question?.open === undefined || !bytesEqual(question.open.nonce, nonce)) return false;
-    const bytes = crypto.openBox(answer.description, nonce, key, question.open.secret);
+    const query = this.#queries.get(source);
+    if (query?.open === undefined || !bytesEqual(query.open.nonce, nonce)) return false;
+    const bytes = crypto.openBox(answer.description, nonce, key, query.open.secret);
     const description = bytes && decodeDescription(bytes);
     if (bytes === undefined || description === undefined) return false;
     const ageMs = Math.max(ageMsLeast, ageMsPerHost * this.#present.size);
-    this.#questions.set(source, { at: question.at, open: undefined, againAt: question.at + ageMs });
+    this.#queries.set(source, { at: query.at, open: undefined, againAt: query.at + ageMs });
     this.kept.delete(source);
     this.kept.set(source, { at: now, description, bytes: bytes.length });
     this.#dropOldest();
@@ -114,12 +114,12 @@ export class SurveyQueries {
   #ask(now: Millis): readonly SurveyOutput[] {
     const isLooking = now < this.#lookedAt + lookMs;
     if (now < this.#beatAt || (!isLooking && this.#owed.size === 0)) return [];
-    this.#beatAt = now + beatMs;
-    const askedAt = (key: PeerKey) => this.#questions.get(key)?.at ?? Number.MIN_SAFE_INTEGER;
+    this.#beatAt = now + keepaliveMs;
+    const askedAt = (key: PeerKey) => this.#queries.get(key)?.at ?? Number.MIN_SAFE_INTEGER;
     const due = [...this.#present].filter((key) =>
       this.#owed.has(key)
         ? askedAt(key) + spacingMs <= now
-        : isLooking && (this.#questions.get(key)?.againAt ?? now) <= now,
+        : isLooking && (this.#queries.get(key)?.againAt ?? now) <= now,
     );
     const next = due.toSorted((a, b) => askedAt(a) - askedAt(b)).slice(0, asksPerBeat);
     return next.map((to) => {
@@ -127,14 +127,14 @@ export class SurveyQueries {
       const nonce = random.bytes(boxNonceBytes);
       const secret = random.bytes(boxKeyBytes);
       this.#owed.delete(to);
-      this.#questions.set(to, {
+      this.#queries.set(to, {
         at: now,
         open: { nonce, secret },
-        againAt: now + patienceMs + (this.#deps.roundTripMs?.() ?? 0),
+        againAt: now + timeoutMs + (this.#deps.roundTripMs?.() ?? 0),
       });
       this.asked++;
       const key = crypto.x25519PublicKey(secret);
-      return { kind: "unicast", to, payload: encodeSurveyMessage({ kind: "question", nonce, key }) };
+      return { kind: "unicast", to, payload: encodeSurveyMessage({ kind: "query", nonce, key }) };
     });
   }
 
