@@ -242,8 +242,8 @@ export class AntiEntropy {
   #isInFlight(now: Millis, neighbour: GossipNeighbour, channel: StateChannel): boolean {
     const differsSince = neighbour.differsSince.get(channel.name) ?? now;
     const isMoving = now - channel.broadcastAt < calmMs;
-    const patientForMs = Math.max(broadcastTimeoutMs, broadcastTimeoutPerPeerMs * this.#relay.routes.peers);
-    return isMoving && channel.hasLearned && now - differsSince < patientForMs;
+    const broadcastWaitMs = Math.max(broadcastTimeoutMs, broadcastTimeoutPerPeerMs * this.#relay.routes.peers);
+    return isMoving && channel.hasLearned && now - differsSince < broadcastWaitMs;
   }
 
   /**

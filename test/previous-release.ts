@@ -14,6 +14,7 @@ export const hasHistory = git("rev-parse", "--is-shallow-repository") === "false
  * It stores the keys that an admin has confirmed as `trusted/KEY/NAME`.
  * Its mesh files have `version: 1`.
  * Its ring records of members have the key `transfer/...`, and its survey messages are called queries.
+ * Its nftables chains for allowlists are called `evaluate` and `blocked`.
  */
 export function previousRelease(): string {
   const tags = git("tag", "--merged=HEAD", "--no-contains=HEAD", "--sort=-version:refname").split("\n");

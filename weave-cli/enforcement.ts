@@ -18,7 +18,7 @@ export interface WaitOptions extends OutputOptions {
   readonly waitOffline?: boolean;
 }
 
-export interface Change {
+export interface EnforcedChange {
   /** The default is all kinds that are in use. */
   readonly kinds?: readonly RestrictionKind[];
   /** Hosts against which the change is directed. They are awaited only for policies. */
@@ -46,7 +46,7 @@ const namesShown = 5;
 export async function printEnforced<Result extends object>(
   client: Client,
   options: WaitOptions,
-  change: Change,
+  change: EnforcedChange,
   result: Result,
   render: (result: Result) => string,
 ): Promise<void> {
@@ -65,7 +65,7 @@ export async function printEnforced<Result extends object>(
 }
 
 /** Asks the reachable hosts for a listing, without waiting for them to catch up. */
-export function currentEnforcement(client: Client, kinds?: Change["kinds"]): Promise<EnforcementView> {
+export function currentEnforcement(client: Client, kinds?: EnforcedChange["kinds"]): Promise<EnforcementView> {
   return client.call("GET /v1/enforcement", { ...(kinds && { kinds }), timeoutMs: listingMs });
 }
 
@@ -92,7 +92,7 @@ export async function enforcementWarning(client: Client): Promise<string | undef
 async function awaitEnforcement(
   client: Client,
   { json = false, timeout = defaultWaitMs, waitOffline = false }: WaitOptions,
-  change: Change,
+  change: EnforcedChange,
 ): Promise<EnforcementView> {
   const deadline = performance.now() + timeout;
   const leftMs = () => Math.max(0, Math.round(deadline - performance.now()));

@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { installation } from "../host/program.ts";
 import { closing } from "./lab-command/lab-demo.ts";
 import { flagsOf } from "./launch/flags.ts";
-import { assertNoSwitchValueIn, assertOneWayIn } from "./launch/launch.ts";
+import { assertNoSwitchValueIn, assertOneAdmissionOption } from "./launch/launch.ts";
 import { targetsOf } from "./membership/connect.ts";
 import { unitTexts } from "./service/systemd.ts";
 
@@ -48,7 +48,8 @@ test("the hints after weave lab name a command that the shell finds", () => {
 });
 
 test("a launch neither ignores a token, nor deletes an identity without a means to rejoin the mesh", () => {
-  const check = (options: Record<string, unknown>, stored: string) => () => assertOneWayIn(flagsOf(options), stored);
+  const check = (options: Record<string, unknown>, stored: string) => () =>
+    assertOneAdmissionOption(flagsOf(options), stored);
   expect(check({ join: "TOKEN", open: true }, "")).toThrow("--open");
   expect(check({ join: "TOKEN", open: false }, "")).not.toThrow();
   expect(check({ identity: "new" }, "")).toThrow("needs a token");

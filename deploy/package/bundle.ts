@@ -18,7 +18,7 @@ const programs = [
   "router/main.ts",
   "router/offline.ts",
   "router/state-check.ts",
-  "weave-cli/lab/map-door-program.ts",
+  "weave-cli/lab/map-proxy-program.ts",
 ];
 
 interface Manifest {

@@ -208,7 +208,7 @@ const deniedReplies: readonly Rule[] = [anyBridge, egressBridge].map((bridge) =>
 
 const packetChains: readonly ChainSpec[] = [
   ...stageChains({
-    forward_access: [...deniedReplies, ...fromSenders("judged")],
+    forward_access: [...deniedReplies, ...fromSenders("evaluate")],
     input_access: fromSenders("to_host"),
     output_access: errorRules((family) => set(sendersOf(family))),
   }),
@@ -221,7 +221,7 @@ const packetChains: readonly ChainSpec[] = [
       // Deny the queries that NAT has redirected here from Docker's bridge (docker/docker-dns.ts). Their original
       // destination may be permitted, but the DNS server would not recognize the container, and answer for any name.
       [match("iifname", "==", egressBridge), match("ip daddr", "==", linkLocalAddress), reject],
-      [goto("judged")],
+      [goto("evaluate")],
     ],
   },
   {
@@ -229,7 +229,7 @@ const packetChains: readonly ChainSpec[] = [
     rules: ipFamilies.map((family) => [verdictMap(fields[family].client, set(`chains${fields[family].version}`))]),
   },
   {
-    name: "judged",
+    name: "evaluate",
     rules: [
       [match("ct state", "==", ["established", "related"]), lacksLabel(deniedLabel), accept],
       ...linkMaintenance,

@@ -37,7 +37,7 @@ export const resolverTable: TableSpec = {
   name: "weave_resolver",
   chains: chainsFrom(
     {
-      shut: [[match("ip daddr", "==", dockersResolver), drop("egress_label")]],
+      blocked: [[match("ip daddr", "==", dockersResolver), drop("egress_label")]],
       redirected: [[match("ip daddr", "==", dockersResolver), ...redirectQuery]],
       nested: [
         [match("meta iifkind", "==", "bridge"), match("ip daddr", "==", dockersFallbackServers), ...redirectQuery],
@@ -45,7 +45,7 @@ export const resolverTable: TableSpec = {
       masqueraded: [[match("ip daddr", "==", linkLocalAddress), match("ip saddr", "==", loopback), masquerade()]],
     },
     {
-      shut: { type: "filter", hook: "input", priority: 0 },
+      blocked: { type: "filter", hook: "input", priority: 0 },
       // This priority runs before Docker's own NAT rules.
       redirected: { type: "nat", hook: "output", priority: -101 },
       nested: { type: "nat", hook: "prerouting", priority: -101 },

@@ -136,8 +136,8 @@ const rtattr *attributeIn(const rtattr *nest, unsigned short type) {
 class LinkView {
  public:
   LinkView(Netlink &netlink, unsigned index) {
-    Message question(RTM_GETLINK, 0, linkOf(index));
-    check("look at an interface", netlink.send(question, &answer_));
+    Message query(RTM_GETLINK, 0, linkOf(index));
+    check("look at an interface", netlink.send(query, &answer_));
   }
   const rtattr *attribute(unsigned short type) const {
     auto *header = reinterpret_cast<const nlmsghdr *>(answer_.data());

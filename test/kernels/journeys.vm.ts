@@ -9,7 +9,7 @@ import { installation } from "../../host/program.ts";
 import { run } from "../../host/run.ts";
 import { scratchNamespace } from "../../host/testing/scratch-namespace.ts";
 import type { DoctorView } from "../../weave-cli/doctor/doctor.ts";
-import { isProblem } from "../../weave-cli/doctor/finding.ts";
+import { isProblemFinding } from "../../weave-cli/doctor/finding.ts";
 import { peerOf } from "../lab/support/datapath/fast-path-lab.ts";
 import { meshLab, until } from "../lab/support/mesh-lab.ts";
 import { cniCaller } from "../lab/support/runtimes/cni-calls.ts";
@@ -165,7 +165,7 @@ test("doctor finds a firewall rule and no other problem, and names what the kern
   // As a killed doctor leaves it.
   if (isOld) await lab.ok("h2", "nft", "add table inet probe_of_weave_1_0");
   const { findings } = JSON.parse((await lab.exec("h2", "weave", "doctor", "--json")).stdout) as DoctorView;
-  expect(findings.filter(isProblem)).toMatchObject([{ what: expect.stringContaining("wall") }]);
+  expect(findings.filter(isProblemFinding)).toMatchObject([{ what: expect.stringContaining("wall") }]);
   const lacking = findings.filter(({ code, next }) => code === "kernel" && next !== "");
   expect(lacking.map(({ what }) => /Linux ([\d.]+)/.exec(what)?.[1] ?? what)).toEqual(
     isOld ? ["5.12", "5.13", "5.16", "5.19"] : [],

@@ -27,7 +27,7 @@ export const truncations: Readonly<Record<string, readonly string[]>> = {
     "router/status/duplicate-warnings.ts namedMax",
     "weave-cli/doctor/container-probes.ts containersMax",
     "weave-cli/doctor/doctor.ts probedMax",
-    "weave-cli/doctor/doctor.ts waysMax",
+    "weave-cli/doctor/doctor.ts pathsMax",
     "weave-cli/doctor/ingress-probes.ts probesMax",
     "weave-cli/doctor/routing.ts samplesMax",
     "weave-cli/status/hosts-text.ts warningsShown",

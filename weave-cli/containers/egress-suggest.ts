@@ -2,7 +2,7 @@
 import { allowlistName } from "../../api/allowlists.ts";
 import { WeaveClient } from "../../api/client.ts";
 import type { AllowlistSuggestionView, SuggestedListView } from "../../api/policy-suggestion.ts";
-import { serviceText } from "../diagnosis/flow-records-text.ts";
+import { protocolPortText } from "../diagnosis/flow-records-text.ts";
 import { exitStatuses } from "../exit-code.ts";
 import { note, type OutputOptions, print, printLines } from "../output.ts";
 import { table } from "../render.ts";
@@ -25,7 +25,7 @@ export async function suggest(container: string, options: OutputOptions): Promis
 function printText(container: string, { lists, omitted, incomplete }: AllowlistSuggestionView): void {
   for (const line of incomplete) note(`! ${line}`);
   for (const flow of omitted)
-    note(`! left out ${serviceText(flow)} to ${flow.peer}, because ${omissions[flow.reason]}`);
+    note(`! left out ${protocolPortText(flow)} to ${flow.peer}, because ${omissions[flow.reason]}`);
   for (const list of lists) {
     note(headingOf(container, list));
     const rows = list.added.map(({ entry, reason }) => [entry, additions[reason]]);

@@ -2,7 +2,7 @@
 import type { DecisionView, OutcomeView, PortRangeView, Translator } from "../../api/decision.ts";
 import { table } from "../render.ts";
 
-export type Verdict = OutcomeView["verdict"];
+export type DecisionVerdict = OutcomeView["verdict"];
 
 /**
  * Returns the outcome for each server that the kernel may choose. Only a service has several. Other alternatives rest
@@ -13,13 +13,13 @@ export function outcomesOf({ outcome, alternatives }: DecisionView): readonly Ou
 }
 
 /** Returns the least permissive verdict. A connection is dependable only if every server that it may go to allows it. */
-export function worstVerdict(all: readonly { readonly verdict: Verdict }[]): Verdict {
+export function worstVerdict(all: readonly { readonly verdict: DecisionVerdict }[]): DecisionVerdict {
   return (["denied", "unknown"] as const).find((wanted) => all.some(({ verdict }) => verdict === wanted)) ?? "allowed";
 }
 
 /** Returns the range that represents all ports: the first allowed one, else the first unknown one, else the first. */
 export function bestRange(ranges: readonly PortRangeView[]): PortRangeView {
-  const first = (verdict: Verdict) => ranges.find(({ outcome }) => outcome.verdict === verdict);
+  const first = (verdict: DecisionVerdict) => ranges.find(({ outcome }) => outcome.verdict === verdict);
   return (first("allowed") ?? first("unknown") ?? ranges[0]) as PortRangeView;
 }
 

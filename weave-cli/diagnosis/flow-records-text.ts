@@ -34,7 +34,13 @@ function namesOf(hosts: readonly WatchingHostView[]): string {
   return hosts.map(({ name, id }) => name || id).join(", ");
 }
 
-/** @example serviceText({ protocol: "tcp", port: 80 }) // "tcp/80" */
-export function serviceText({ protocol, port }: { readonly protocol: string; readonly port: number | null }): string {
+/** @example protocolPortText({ protocol: "tcp", port: 80 }) // "tcp/80" */
+export function protocolPortText({
+  protocol,
+  port,
+}: {
+  readonly protocol: string;
+  readonly port: number | null;
+}): string {
   return port === null ? protocol : `${protocol}/${port}`;
 }

@@ -4,10 +4,10 @@ import type { FlowEndView, FlowRecordsView, FlowsView, FlowView, RecordedFlowVie
 import { maxOf } from "../../base/lists.ts";
 import { dnsPort } from "../../host/filter/dns-ports.ts";
 import { bytes, duration, table } from "../render.ts";
-import { gapLines, serviceText, watchedLines } from "./flow-records-text.ts";
+import { gapLines, protocolPortText, watchedLines } from "./flow-records-text.ts";
 
 /** The filters of `weave flows`. */
-export interface Selection {
+export interface FlowFilters {
   readonly ends: readonly string[];
   readonly denied: boolean;
   /** The length of the period. The default is an hour. */
@@ -27,7 +27,7 @@ export const hourMs = 3_600_000;
  * FROM  TO  PORT      SENT    RETURNED  LAST  VERDICT
  * web   db  tcp/5432  1.2MiB  34.5MiB   3s    allowed by default/db
  */
-export function flowsText(view: FlowsView, selection: Selection): string {
+export function flowsText(view: FlowsView, selection: FlowFilters): string {
   const { flows, countedMs } = view;
   const isFiltered = flows.some(({ verdict, policies }) => verdict !== "allowed" || policies.length > 0);
   const rows = [headOf(selection), ...flows.map((flow) => rowOf(flow, selection))];
@@ -45,15 +45,15 @@ export function flowsText(view: FlowsView, selection: Selection): string {
   ].join("\n");
 }
 
-export function headOf({ denied }: Selection): Row {
+export function headOf({ denied }: FlowFilters): Row {
   return { cells: ["FROM", "TO", "PORT", ...(denied ? [] : ["SENT", "RETURNED"]), "LAST", "VERDICT"], remedies: [] };
 }
 
-export function rowOf(flow: FlowView, { denied }: Selection): Row {
+export function rowOf(flow: FlowView, { denied }: FlowFilters): Row {
   const traffic = denied ? [] : [bytes(flow.bytesOut), bytes(flow.bytesIn)];
   const ends = [endText(flow.from), endText(flow.to)];
   return {
-    cells: [...ends, serviceText(flow), ...traffic, duration(flow.lastMs), verdictText(flow)],
+    cells: [...ends, protocolPortText(flow), ...traffic, duration(flow.lastMs), verdictText(flow)],
     remedies: denied ? remediesOf(flow) : [],
   };
 }
@@ -65,7 +65,7 @@ export function linesOf(rows: readonly Row[]): readonly string[] {
 }
 
 /** Says which flows the view lacks. */
-export function lossLines({ omitted, missed }: FlowsView, { ends, denied }: Selection): readonly string[] {
+export function lossLines({ omitted, missed }: FlowsView, { ends, denied }: FlowFilters): readonly string[] {
   const which = denied ? "older ones" : "more with less traffic";
   const remedy = ends.length === 0 ? ". For those of one container: weave flows NAME" : "";
   return [
@@ -79,7 +79,7 @@ export function lossLines({ omitted, missed }: FlowsView, { ends, denied }: Sele
  * FROM  TO  PORT      ANSWERED  FIRST  LAST  VERDICT
  * web   db  tcp/5432  yes       6d     3s    allowed by default/db
  */
-export function weekText({ hosts }: FlowRecordsView, selection: Selection): string {
+export function weekText({ hosts }: FlowRecordsView, selection: FlowFilters): string {
   const recorded = withoutUsedNames(hosts.flatMap((host) => host.flows)).toSorted((a, b) => a.lastMs - b.lastMs);
   // Merge duplicates, because the client's host and the server's host both record a connection.
   const same = Map.groupBy(recorded, ({ from, to, protocol, port, verdict }) =>
@@ -92,12 +92,19 @@ export function weekText({ hosts }: FlowRecordsView, selection: Selection): stri
   const reporters = new Map(hosts.slice(1).flatMap(({ id, name, flows }) => flows.map((flow) => [flow, name || id])));
   const rows = Array.from(same.values(), (copies) => {
     const latest = copies[0] as RecordedFlowView;
-    const judged = copies.find(({ verdict }) => verdict !== "unknown") ?? latest;
+    const evaluated = copies.find(({ verdict }) => verdict !== "unknown") ?? latest;
     const answered = copies.some((flow) => flow.answered) ? "yes" : "no";
     const ages = [maxOf(copies.map(({ firstMs }) => firstMs)), latest.lastMs].map((ms) => duration(ms));
     return {
-      cells: [placed(latest.from), placed(latest.to), serviceText(latest), answered, ...ages, verdictText(judged)],
-      remedies: selection.denied ? remediesOf(judged, reporters.get(judged)) : [],
+      cells: [
+        placed(latest.from),
+        placed(latest.to),
+        protocolPortText(latest),
+        answered,
+        ...ages,
+        verdictText(evaluated),
+      ],
+      remedies: selection.denied ? remediesOf(evaluated, reporters.get(evaluated)) : [],
     };
   });
   const head = { cells: ["FROM", "TO", "PORT", "ANSWERED", "FIRST", "LAST", "VERDICT"], remedies: [] };
@@ -140,17 +147,17 @@ function remediesOf({ missing = [], remedy, port }: RecordedFlowView, otherHost?
   return isToDnsServer ? [warning, ...lines] : lines;
 }
 
-function hintLines(flows: readonly RecordedFlowView[], { denied }: Selection): readonly string[] {
+function hintLines(flows: readonly RecordedFlowView[], { denied }: FlowFilters): readonly string[] {
   const lacking = flows.flatMap(({ missing = [] }) => missing.filter(({ state }) => state === "missing"));
   if (!denied) return lacking.length > 0 ? ["to see how to allow a denied connection, add --denied"] : [];
   return lacking.some(({ scope }) => scope === "mesh") ? ["a command that contains --mesh must run on an admin"] : [];
 }
 
-function periodText({ sinceMs = hourMs }: Selection): string {
+function periodText({ sinceMs = hourMs }: FlowFilters): string {
   return `in the last ${sinceMs === hourMs ? "hour" : duration(sinceMs)}`;
 }
 
-function soughtText({ ends, denied }: Selection): string {
+function soughtText({ ends, denied }: FlowFilters): string {
   const matching = ends.length === 0 ? "" : ` that match ${ends.map((end) => `"${end}"`).join(" or ")}`;
   return `${denied ? "denied " : ""}connections${matching}`;
 }

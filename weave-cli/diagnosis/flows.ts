@@ -5,7 +5,7 @@ import { invalidField } from "../../api/error.ts";
 import type { FlowsView, FlowView } from "../../api/mesh-map.ts";
 import { exitStatuses } from "../exit-code.ts";
 import { note, print, printNext } from "../output.ts";
-import { flowsText, headOf, hourMs, linesOf, lossLines, rowOf, type Selection, weekText } from "./flows-text.ts";
+import { type FlowFilters, flowsText, headOf, hourMs, linesOf, lossLines, rowOf, weekText } from "./flows-text.ts";
 
 export interface FlowsOptions {
   readonly json?: boolean;
@@ -40,7 +40,7 @@ export async function flows(ends: readonly string[], options: FlowsOptions): Pro
 }
 
 /** Prints the flows so far, oldest first, and then each flow again whenever its client has sent more. */
-async function followFlows(read: () => Promise<FlowsView>, selection: Selection, json: boolean): Promise<void> {
+async function followFlows(read: () => Promise<FlowsView>, selection: FlowFilters, json: boolean): Promise<void> {
   let before = new Map<string, FlowView>();
   let losses: readonly string[] = [];
   /** The widest cell of each column so far. Columns only grow, so that later rows line up with earlier ones. */

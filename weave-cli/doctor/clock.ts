@@ -5,7 +5,7 @@ import { hostLabel } from "../../api/host-label.ts";
 import type { ConnectionView } from "../../api/status.ts";
 import { note } from "../output.ts";
 import { duration, plural } from "../render.ts";
-import { type Finding, ok, warn } from "./finding.ts";
+import { type Finding, okFinding, warn } from "./finding.ts";
 
 /**
  * The largest tolerated clock offset. It exceeds both the error of a synchronised clock and the measuring error that a
@@ -24,7 +24,7 @@ const clockMatters =
  */
 export function ownClockFinding(unixMs: number): Finding {
   const year = new Date(unixMs).getUTCFullYear();
-  if (year >= yearLeast) return ok("clock", `this host's clock shows a plausible year, ${year}`);
+  if (year >= yearLeast) return okFinding("clock", `this host's clock shows a plausible year, ${year}`);
   const next = "timedatectl set-ntp true (without a time server, set the time with timedatectl set-time)";
   return warn("clock", `this host's clock shows the year ${year}`, clockMatters, next);
 }
@@ -37,7 +37,7 @@ export function clockFindings(connections: readonly ConnectionView[]): readonly 
   if (off.length === 0)
     return told.length === 0
       ? []
-      : [ok("clock", `the clocks of ${plural(told.length, "connected host")} agree with this one's`)];
+      : [okFinding("clock", `the clocks of ${plural(told.length, "connected host")} agree with this one's`)];
   const next = "date -u on both hosts shows which one is wrong; synchronise it: timedatectl set-ntp true";
   // If this host disagrees with most of several hosts, then its own clock is probably the wrong clock.
   const [first] = off;

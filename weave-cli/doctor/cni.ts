@@ -1,14 +1,14 @@
 /** Checks that container runtimes choose weave's CNI configuration, if that configuration is installed. */
 import { existsSync } from "node:fs";
 import { earlierNetworks, networkFile } from "../../host/runtimes/cni-files.ts";
-import { type Finding, ok, warn } from "./finding.ts";
+import { type Finding, okFinding, warn } from "./finding.ts";
 
 /** @param confDir the folder in which container runtimes look for CNI configurations */
 export function cniFindings(confDir: string): readonly Finding[] {
   const file = networkFile({ confDir });
   if (!existsSync(file)) return [];
   const earlier = earlierNetworks({ confDir });
-  if (earlier.length === 0) return [ok("cni", `runtimes take ${file} first`)];
+  if (earlier.length === 0) return [okFinding("cni", `runtimes take ${file} first`)];
   return [
     warn(
       "cni",

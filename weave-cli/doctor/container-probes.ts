@@ -17,7 +17,7 @@ import { type PacketProbe, type ProbeResult, probeMac } from "../../host/probe/p
 import { sendAnnouncedProbes } from "../diagnosis/probes.ts";
 import { plural } from "../render.ts";
 import { attachedHere, nameOf } from "./attached.ts";
-import { type Finding, fail, ok, unchecked } from "./finding.ts";
+import { type Finding, fail, okFinding, unchecked } from "./finding.ts";
 import { firewalldIngress, isObstacle, type Opening, obstacleText, remedyFor } from "./firewall.ts";
 
 /** The most containers that are probed. Each probe briefly adds a rule that all packets of the host must pass. */
@@ -189,7 +189,7 @@ function dnsFindings(results: readonly Result[]): readonly Finding[] {
   }
   const asked = results.filter(({ isDelivered, fate }) => isDelivered && fate.kind === "passed");
   const answered = asked.filter(({ answer }) => answer !== undefined).length;
-  if (answered > 0) return [ok("dns", `the DNS server answers ${plural(answered, "container")}`)];
+  if (answered > 0) return [okFinding("dns", `the DNS server answers ${plural(answered, "container")}`)];
   if (asked.length > 0) return [fail("dns", "the DNS server does not answer containers", why, restart)];
   if (results.length === 0) return [];
   const what = "DNS from containers was not checked, because no probe reached the server";
@@ -280,7 +280,7 @@ function forwardFindings(results: readonly Result[]): readonly Finding[] {
   });
   // Report success only if a probe passed: a probe that weave's own policy drops never meets other programs' rules.
   if (findings.length === 0 && results.some(({ fate }) => fate.kind === "passed"))
-    return [ok("firewall-forward", "no other program's rule drops connections between containers")];
+    return [okFinding("firewall-forward", "no other program's rule drops connections between containers")];
   if (findings.length === 0 && results.length > 0) {
     const what =
       "other programs' rules for containers were not checked, because weave's own rules or policies stop each probe";

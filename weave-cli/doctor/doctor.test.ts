@@ -9,10 +9,10 @@ import { cniFindings } from "./cni.ts";
 import { causesFirst, type Finding, fail, warn } from "./finding.ts";
 import { listenersIn } from "./inspect.ts";
 import { type KernelFacts, kernelFindings } from "./kernel.ts";
+import { type PathFacts, pathFindings } from "./paths.ts";
 import { type ResourceFacts, resourceFindings } from "./resources.ts";
 import { type StateFacts, stateFindings } from "./state.ts";
 import { type UnderlayFacts, underlayFindings } from "./underlay.ts";
-import { type WayFacts, waysFindings } from "./ways.ts";
 
 const problems = (findings: readonly Finding[]) =>
   findings.filter(({ level }) => level !== "ok").map(({ code, level }) => `${level} ${code}`);
@@ -22,7 +22,7 @@ const underlay: UnderlayFacts = {
   port: 6783,
   listeners: [],
   ours: [],
-  bereft: undefined,
+  orphanedDatapath: undefined,
   devices: [{ name: "eth0", mtu: 1_500, isTunnel: false }],
   overlayMtu: 1_376,
   tunnelBytes: 124,
@@ -45,7 +45,7 @@ const directory: StateFacts = {
   identityMode: 0o100600,
   refusals: [],
 };
-const way: WayFacts = {
+const underlayPath: PathFacts = {
   name: "h2 (10.0.0.2)",
   mtu: 1_500,
   isConnected: true,
@@ -54,9 +54,9 @@ const way: WayFacts = {
   droppedOn: undefined,
   lost: 0.01,
 };
-const ways = (...changed: readonly Partial<WayFacts>[]) =>
-  waysFindings({
-    ways: changed.map((change) => ({ ...way, ...change })),
+const underlayPaths = (...changed: readonly Partial<PathFacts>[]) =>
+  pathFindings({
+    underlayPaths: changed.map((change) => ({ ...underlayPath, ...change })),
     packetBytes: 1_500,
     tunnelBytes: 124,
     port: 6783,
@@ -67,7 +67,7 @@ describe("a sound host", () => {
     const all = [
       kernelFindings(kernel),
       stateFindings(directory),
-      ways({}, { name: "h3 (10.0.0.3)", mtu: undefined, dialled: undefined }),
+      underlayPaths({}, { name: "h3 (10.0.0.3)", mtu: undefined, dialled: undefined }),
       underlayFindings(underlay),
       resourceFindings(resources),
     ].flat();
@@ -85,7 +85,7 @@ test.each<[string, readonly Finding[]]>([
   ["control-port", underlayFindings({ ...underlay, listeners: undefined })],
   ["range", underlayFindings({ ...underlay, rangeUse: undefined })],
   ["underlay-mtu", underlayFindings({ ...underlay, devices: [] })],
-  ["loss", ways({ lost: undefined })],
+  ["loss", underlayPaths({ lost: undefined })],
 ])("the check %s does not pass without its fact", (code, findings) => {
   expect(problems(findings)).toEqual([`unchecked ${code}`]);
   expect(findings.filter((finding) => finding.code === code)).toHaveLength(1);
@@ -101,10 +101,14 @@ describe("each problem is named, with why and what to do", () => {
       }),
       ["fail kernel", "fail kernel"],
     ],
-    ["a port that was closed from there", ways({ cannotDialUs: true }), []],
-    ["a host that is not there, before a launch", ways({ isConnected: false, dialled: "silent" }), ["warn tcp"]],
-    ["one that has no router yet", ways({ isConnected: false, dialled: "refused" }), []],
-    ["a bad cable", ways({ lost: 0.1 }), ["warn loss"]],
+    ["a port that was closed from there", underlayPaths({ cannotDialUs: true }), []],
+    [
+      "a host that is not there, before a launch",
+      underlayPaths({ isConnected: false, dialled: "silent" }),
+      ["warn tcp"],
+    ],
+    ["one that has no router yet", underlayPaths({ isConnected: false, dialled: "refused" }), []],
+    ["a bad cable", underlayPaths({ lost: 0.1 }), ["warn loss"]],
     [
       "an underlay that no IPv6 would take",
       underlayFindings({ ...underlay, devices: [{ name: "ppp0", mtu: 500, isTunnel: false }] }),

@@ -29,13 +29,13 @@ import { plural } from "../render.ts";
 import { checkOrders } from "../service/router-service.ts";
 import { containerFindings } from "./container-probes.ts";
 import { dockerFindings } from "./docker.ts";
-import { causesFirst, type Finding, type FindingLevel, fail, ok, unchecked, warn } from "./finding.ts";
+import { causesFirst, type Finding, type FindingLevel, fail, okFinding, unchecked, warn } from "./finding.ts";
 import { hostNamesFindings } from "./host-names.ts";
 import { hostProbeFindings } from "./host-probes.ts";
 import { ingressFindings } from "./ingress-probes.ts";
 import { type InspectOptions, inspectHost } from "./inspect.ts";
-import { seenAt, waysOf, waysToTargets } from "./known-ways.ts";
-import { type MeshFacts, meshFindings } from "./mesh.ts";
+import { knownPaths, pathsToTargets, seenAt } from "./known-paths.ts";
+import { type DoctorMeshFacts, meshFindings } from "./mesh.ts";
 import { nat64Findings, reachedAt, readIpv6Only, unansweredAddresses } from "./nat64.ts";
 import { neighbourFindings } from "./neighbours.ts";
 import { routingFindings } from "./routing.ts";
@@ -43,12 +43,12 @@ import { secondAddressFindings } from "./second-addresses.ts";
 import { missingRouterFinding, serviceFindings } from "./service.ts";
 import { serviceClientFindings } from "./service-clients.ts";
 import type { StateRefusal } from "./state.ts";
-import { backupFilterFindings, waysBesideDeadUplinks } from "./uplinks.ts";
+import { backupFilterFindings, pathsAvoidingDeadUplinks } from "./uplinks.ts";
 
 /** The most hosts that the router is asked to probe. The probe of a host that does not answer takes seconds. */
 const probedMax = 64;
 /** The most underlay addresses of other hosts that doctor tests. Each test starts several programs and takes time. */
-const waysMax = 64;
+const pathsMax = 64;
 const probesAtOnce = 16;
 const secondOpinionMs = 1_500;
 
@@ -73,18 +73,21 @@ export async function doctor(options: { readonly json?: boolean; readonly verbos
   ]);
   const given = optionsOf(mesh, configuration);
   const ipv6Only = await readIpv6Only().catch(fallBackTo(undefined, "doctor-cannot-read-the-routes"));
-  const translated = given.ways.map(async (way) => ({ ...way, address: await reachedAt(way.address, ipv6Only) }));
+  const translated = given.underlayPaths.map(async (underlayPath) => ({
+    ...underlayPath,
+    address: await reachedAt(underlayPath.address, ipv6Only),
+  }));
   const settings = {
     ...given,
-    ways: await Promise.all(translated),
+    underlayPaths: await Promise.all(translated),
     stateDirectory: directory,
     stateRefusals: refusals,
   };
-  const ways = await waysBesideDeadUplinks(settings.ways, mesh?.status.uplinks ?? []);
+  const underlayPaths = await pathsAvoidingDeadUplinks(settings.underlayPaths, mesh?.status.uplinks ?? []);
   const host = (
     await Promise.all([
-      inspectHost({ ...settings, ways: ways.slice(0, waysMax) }),
-      packetFindings({ ...settings, ways: settings.ways.slice(0, waysMax) }, report),
+      inspectHost({ ...settings, underlayPaths: underlayPaths.slice(0, pathsMax) }),
+      packetFindings({ ...settings, underlayPaths: settings.underlayPaths.slice(0, pathsMax) }, report),
       report === undefined ? [] : serviceFindings(),
       neighbourFindings(),
       secondAddressFindings(),
@@ -101,7 +104,7 @@ export async function doctor(options: { readonly json?: boolean; readonly verbos
   // resolver.
   const hints =
     report === undefined ? [] : await hostNamesFindings(client, !host.some(({ level }) => level === "fail"));
-  const untested = untestedWays(settings.ways.length - ways.length, ways.length - waysMax);
+  const untested = untestedPaths(settings.underlayPaths.length - underlayPaths.length, underlayPaths.length - pathsMax);
   const all = [...configuration.findings, ...host, ...untested, ...dockerFindings(), ...others, ...hints];
   const count = (level: FindingLevel) => all.filter((finding) => finding.level === level).length;
   const view: DoctorView = {
@@ -115,19 +118,22 @@ export async function doctor(options: { readonly json?: boolean; readonly verbos
   else if (report === undefined) process.exitCode = exitStatuses.unreachable.status;
 }
 
-function untestedWays(behindDeadUplinks: number, surplus: number): readonly Finding[] {
+function untestedPaths(behindDeadUplinks: number, surplus: number): readonly Finding[] {
   const about = (count: number, reason: string, next: string) =>
     count > 0
       ? [unchecked("tcp", `the underlay to ${plural(count, "host")} was not tested, because ${reason}`, next)]
       : [];
   return [
     ...about(behindDeadUplinks, "the tests would take a dead uplink", "repair the uplink, and run weave doctor again"),
-    ...about(surplus, `doctor tests at most ${waysMax} hosts`, "weave trace HOST tests any host"),
+    ...about(surplus, `doctor tests at most ${pathsMax} hosts`, "weave trace HOST tests any host"),
   ];
 }
 
 /** The findings from test packets and route look-ups. */
-async function packetFindings({ port, ways, range }: InspectOptions, report?: ReportView): Promise<readonly Finding[]> {
+async function packetFindings(
+  { port, underlayPaths, range }: InspectOptions,
+  report?: ReportView,
+): Promise<readonly Finding[]> {
   if (process.geteuid?.() !== 0)
     return [
       unchecked(
@@ -140,7 +146,7 @@ async function packetFindings({ port, ways, range }: InspectOptions, report?: Re
   // With a wrong routing rule the containers' probes would be lost, and doctor would wrongly blame a firewall.
   const isMisrouted = findings.some(({ level }) => level === "fail");
   try {
-    pushAll(findings, await hostProbeFindings(port, ways, report?.status));
+    pushAll(findings, await hostProbeFindings(port, underlayPaths, report?.status));
     pushAll(findings, await backupFilterFindings(port));
     // The remaining checks need a router. The finding with the code `router` tells the user that they were skipped.
     if (report === undefined) return findings;
@@ -197,7 +203,7 @@ async function reportIfAny(client: WeaveClient): Promise<{ report?: ReportView; 
 
 /** Takes each setting from the running router, or else from the configuration file, or else from its default. */
 function optionsOf(
-  mesh: MeshFacts | undefined,
+  mesh: DoctorMeshFacts | undefined,
   { settings, targets }: Configuration,
 ): Omit<InspectOptions, "stateDirectory" | "stateRefusals"> {
   const given = (name: string) => settings.get(name)?.value || undefined;
@@ -213,7 +219,7 @@ function optionsOf(
     isRangeChosen: range === given("ipalloc-range") || (range === configured && range !== defaultRange),
     isRouted: (status?.ipam.mode ?? given("mode")) === "routed",
     ours: status === undefined ? [] : [status.router.pid, status.datapath.pid].filter((pid) => pid !== null),
-    ways: mesh === undefined ? waysToTargets(targets, port) : waysOf(mesh.status, mesh.probes),
+    underlayPaths: mesh === undefined ? pathsToTargets(targets, port) : knownPaths(mesh.status, mesh.probes),
     seenAt: status === undefined ? [] : seenAt(status),
   };
 }
@@ -247,7 +253,7 @@ async function configurationIn(path: string, isRouterRunning: boolean): Promise<
     const parsed = parseConfigFile(configuration, path);
     // An invalid value may be the reason why no router runs. Validation reads the files with secrets, so it needs root.
     if (!isRouterRunning && process.geteuid?.() === 0) await checkOrders({ configuration, arguments: [] });
-    return { ...parsed, findings: [ok(code, `${path} can be read`)] };
+    return { ...parsed, findings: [okFinding(code, `${path} can be read`)] };
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return { ...nothing, findings: [] };
     const matters = "the router cannot start";
@@ -274,7 +280,7 @@ async function probed(client: WeaveClient, host: string): Promise<TraceView> {
   return client.call("GET /v1/trace", { to: host });
 }
 
-async function meshFacts(client: WeaveClient, status: StatusView): Promise<MeshFacts> {
+async function meshFacts(client: WeaveClient, status: StatusView): Promise<DoctorMeshFacts> {
   const connected = [
     ...new Set(status.connections.flatMap(({ state, id }) => (state === "established" && id !== null ? [id] : []))),
   ];

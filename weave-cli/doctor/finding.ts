@@ -19,7 +19,7 @@ export interface Finding {
   readonly next: string;
 }
 
-export function ok(code: DiagnosisCode, what: string): Finding {
+export function okFinding(code: DiagnosisCode, what: string): Finding {
   return { code, level: "ok", what, why: "", next: "" };
 }
 
@@ -28,7 +28,7 @@ export function unchecked(code: DiagnosisCode, what: string, next: string): Find
   return { code, level: "unchecked", what, why: "", next };
 }
 
-export function isProblem({ level }: Finding): boolean {
+export function isProblemFinding({ level }: Finding): boolean {
   return level === "warn" || level === "fail";
 }
 

@@ -6,7 +6,7 @@ import { linkLocalAddress, overlayBridge } from "../../host/devices/bridge.ts";
 import { ipv4Addresses } from "../../host/netlink/address.ts";
 import { resolvConf, serversIn } from "../../host/system/resolv-conf.ts";
 import { resolvedInstance, resolvedSearches } from "../../host/system/resolved.ts";
-import { type Finding, ok, unchecked } from "./finding.ts";
+import { type Finding, okFinding, unchecked } from "./finding.ts";
 
 /**
  * Returns no findings if the host runs no DNS server or has no address on the mesh.
@@ -31,8 +31,8 @@ export async function hostNamesFindings(client: WeaveClient, mayLookUp: boolean)
     ({ name, network }) => network === undefined && name.endsWith(`.${domain}`) && !name.startsWith("*"),
   );
   const remedy = await remedyFor(domain, sample?.name);
-  if (remedy === undefined) return [ok("host-names", "programs on this host find containers by name")];
-  return [{ ...ok("host-names", "programs on this host do not find containers by name"), next: remedy }];
+  if (remedy === undefined) return [okFinding("host-names", "programs on this host find containers by name")];
+  return [{ ...okFinding("host-names", "programs on this host do not find containers by name"), next: remedy }];
 }
 
 /** Returns what to do so that the host resolves the mesh's names, or undefined if it does. `sample` is a known name. */

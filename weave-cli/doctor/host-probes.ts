@@ -8,9 +8,9 @@ import { type PacketProbe, type ProbeResult, sendProbes } from "../../host/probe
 import { isIpv6Only } from "../../host/underlay/nat64.ts";
 import { internetSample, outsideAddresses } from "../../host/underlay/route.ts";
 import { possibleUnderlayAddresses, usableAddresses } from "../../host/underlay/underlay-devices.ts";
-import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
+import { type Finding, fail, okFinding, unchecked, warn } from "./finding.ts";
 import { isObstacle, type Opening, obstacleText, remedyFor } from "./firewall.ts";
-import type { Way } from "./probe-ways.ts";
+import type { UnderlayPath } from "./probe-paths.ts";
 
 /** An IPv4 address that stands for the internet. */
 export const outsideAddress = internetSample.IPv4;
@@ -19,7 +19,7 @@ interface HostProbe extends PacketProbe {
   readonly hook: "input" | "output";
   readonly device: string;
   /** The path to the other host. Undefined if the probe stands for a host that may join later. */
-  readonly way: Way | undefined;
+  readonly underlayPath: UnderlayPath | undefined;
   /** Whether the mesh works even if the firewall drops such packets. */
   readonly isOptional: boolean;
 }
@@ -31,12 +31,16 @@ interface HostProbe extends PacketProbe {
  */
 export async function hostProbeFindings(
   port: number,
-  ways: readonly Way[],
+  underlayPaths: readonly UnderlayPath[],
   status: StatusView | undefined,
 ): Promise<readonly Finding[]> {
-  const needed = ways.filter((way) => isIp(way.address) && (status === undefined || isNeeded(way, status)));
+  const needed = underlayPaths.filter(
+    (underlayPath) => isIp(underlayPath.address) && (status === undefined || isNeeded(underlayPath, status)),
+  );
   const onlyDials = await isBehindNat(status);
-  const probes = (await Promise.all(needed.map((way) => probesOf(way, way.address, port, onlyDials)))).flat();
+  const probes = (
+    await Promise.all(needed.map((underlayPath) => probesOf(underlayPath, underlayPath.address, port, onlyDials)))
+  ).flat();
   const isForNewHost = probes.length === 0;
   const results = await sendProbes(
     isForNewHost ? await probesOf(undefined, await newHostsAddress(), port, onlyDials) : probes,
@@ -48,14 +52,14 @@ export async function hostProbeFindings(
     const what = `the firewall was not checked for port ${port}, because this host has no route to another host`;
     return [unchecked("firewall", what, "connect the host to a network, and run weave doctor again")];
   }
-  return [ok("firewall", `TCP and UDP ${port} pass this host's firewall in both directions`)];
+  return [okFinding("firewall", `TCP and UDP ${port} pass this host's firewall in both directions`)];
 }
 
 /**
  * Whether the local firewall must let the packets of the given remote host pass. It need not if that host is reached
  * only through other hosts, and has a private address of another site.
  */
-function isNeeded({ isConnected, isCutOff, address }: Way, { peers }: StatusView): boolean {
+function isNeeded({ isConnected, isCutOff, address }: UnderlayPath, { peers }: StatusView): boolean {
   const peer = peers.find(({ underlay }) => parseHostPort(underlay ?? "", 0)?.host === address);
   const isDialled = peer?.connections.some(wasAccepted) === true;
   return isConnected || (isCutOff && (isDialled || !isPrivate(address)));
@@ -126,26 +130,26 @@ async function findOpenVpn(port: number): Promise<string | undefined> {
 }
 
 async function probesOf(
-  way: Way | undefined,
+  underlayPath: UnderlayPath | undefined,
   remote: string,
   port: number,
   onlyDials: boolean,
 ): Promise<readonly HostProbe[]> {
   const { device, source, type } = (await routeTo(remote)) ?? {};
   if (device === undefined || source === undefined || type !== "unicast") return [];
-  const theirPort = way?.port ?? port;
-  const common = { way, device, isOptional: false };
+  const theirPort = underlayPath?.port ?? port;
+  const common = { underlayPath, device, isOptional: false };
   const arriving = { ...common, hook: "input", origin: { device }, from: remote, to: source, port } as const;
   const leaving = { ...common, hook: "output", from: source, to: remote, port: theirPort } as const;
   const probes: HostProbe[] = [
     { ...arriving, protocol: "tcp", isOptional: onlyDials },
     { ...arriving, protocol: "udp", isOptional: onlyDials },
-    { ...leaving, protocol: "tcp", isOptional: way?.isConnected === true && way.port === undefined },
+    { ...leaving, protocol: "tcp", isOptional: underlayPath?.isConnected === true && underlayPath.port === undefined },
     { ...leaving, protocol: "udp", sourcePort: port },
   ];
   // Also probe from the other host's weave port to this host's. Such a packet counts as a reply to the datapath's own
   // packets, so a stateful firewall should let it pass even on a host that has no open port.
-  if (onlyDials && way?.isConnected && way.isCutOff)
+  if (onlyDials && underlayPath?.isConnected && underlayPath.isCutOff)
     probes.push({ ...arriving, protocol: "udp", sourcePort: theirPort });
   return probes;
 }
@@ -162,15 +166,15 @@ function findingOf(results: readonly (HostProbe & ProbeResult)[]): readonly Find
   const stopped = results.filter(({ fate }) => isObstacle(fate));
   const first = stopped.find(({ isOptional }) => !isOptional) ?? stopped[0];
   if (first === undefined || !isObstacle(first.fate)) return [];
-  const { protocol, hook, port, way, fate } = first;
+  const { protocol, hook, port, underlayPath, fate } = first;
   const code = `firewall-${protocol as "tcp" | "udp"}-${hook}` as const;
-  const others = new Set(stopped.map((result) => result.way)).size - 1;
-  const hosts = `${way?.name ?? "other hosts"}${others > 0 ? ` and ${others} more` : ""}`;
+  const others = new Set(stopped.map((result) => result.underlayPath)).size - 1;
+  const hosts = `${underlayPath?.name ?? "other hosts"}${others > 0 ? ` and ${others} more` : ""}`;
   const what = `${protocol.toUpperCase()} ${port} ${hook === "input" ? "from" : "to"} ${hosts} is ${obstacleText(fate)}`;
-  if (first.isOptional) return [ok(code, `${what}; a host behind a NAT does not need it`)];
+  if (first.isOptional) return [okFinding(code, `${what}; a host behind a NAT does not need it`)];
   const next = remedyFor(fate, hook === "input" ? first.from : first.to, openingOf(first));
   // If the probe stands for a host that may join later, only warn: the rules may admit just the hosts that really will.
-  return [(way === undefined ? warn : fail)(code, what, consequences[code], next)];
+  return [(underlayPath === undefined ? warn : fail)(code, what, consequences[code], next)];
 }
 
 function openingOf({ protocol, port, hook, device }: HostProbe): Opening {

@@ -29,11 +29,11 @@ import { ownClockFinding } from "./clock.ts";
 import { cniFindings } from "./cni.ts";
 import type { Finding } from "./finding.ts";
 import { type KernelFacts, kernelFindings } from "./kernel.ts";
-import { probeWays, type Way } from "./probe-ways.ts";
+import { pathFindings } from "./paths.ts";
+import { probePaths, type UnderlayPath } from "./probe-paths.ts";
 import { type ResourceFacts, resourceFindings } from "./resources.ts";
 import { type StateFacts, type StateRefusal, stateFindings } from "./state.ts";
 import { type Listener, underlayFindings } from "./underlay.ts";
-import { waysFindings } from "./ways.ts";
 
 /** The router's configuration, whether or not it runs. */
 export interface InspectOptions {
@@ -49,22 +49,22 @@ export interface InspectOptions {
   /** Process ids of this host's router and datapath process. */
   readonly ours: readonly number[];
   /** The paths to other hosts. */
-  readonly ways: readonly Way[];
+  readonly underlayPaths: readonly UnderlayPath[];
   /** Underlay addresses of this host, as others see them. */
   readonly seenAt: readonly string[];
 }
 
 export async function inspectHost(options: InspectOptions): Promise<readonly Finding[]> {
-  const { port, overlayMtu, range, ours, ways, seenAt } = options;
-  const peers = ways.map(({ address }) => address);
+  const { port, overlayMtu, range, ours, underlayPaths, seenAt } = options;
+  const peers = underlayPaths.map(({ address }) => address);
   const devices = await underlayDevices(peers);
   const rangeCheck = { range, isChosen: options.isRangeChosen, isRouted: options.isRouted, peers };
-  const tunnelBytes = directTunnelBytes[ways.some(({ address }) => isIPv6(address)) ? "ipv6" : "ipv4"];
+  const tunnelBytes = directTunnelBytes[underlayPaths.some(({ address }) => isIPv6(address)) ? "ipv6" : "ipv4"];
   const packetBytes = minOf(
     devices.map(({ mtu }) => mtu),
     overlayMtu + tunnelBytes,
   );
-  const [kernel, listeners, rangeUse, resources, state, waysFound] = await Promise.all([
+  const [kernel, listeners, rangeUse, resources, state, pathsFound] = await Promise.all([
     kernelFacts(),
     readListeners(),
     readRangeUse({ ...rangeCheck, nameServers: ipv4NameServers() }).catch(
@@ -72,7 +72,7 @@ export async function inspectHost(options: InspectOptions): Promise<readonly Fin
     ),
     resourceFacts(ours.length > 0),
     stateFacts(options),
-    probeWays(ways, { packetBytes, seenAt }),
+    probePaths(underlayPaths, { packetBytes, seenAt }),
   ]);
   const weaves = weavesAmong(listeners ?? []);
   return [
@@ -81,14 +81,14 @@ export async function inspectHost(options: InspectOptions): Promise<readonly Fin
       port,
       listeners,
       ours: [...ours, ...weaves.values()],
-      bereft: weaves.size === 1 ? weaves.get(datapathProgram) : undefined,
+      orphanedDatapath: weaves.size === 1 ? weaves.get(datapathProgram) : undefined,
       devices,
       overlayMtu,
       tunnelBytes,
       range: formatCidr(range),
       rangeUse,
     }),
-    ...waysFindings({ ways: waysFound, packetBytes, tunnelBytes, port }),
+    ...pathFindings({ underlayPaths: pathsFound, packetBytes, tunnelBytes, port }),
     ...cniFindings(defaultCniFolders.confDir),
     ...stateFindings(state),
     ...resourceFindings(resources),

@@ -3,7 +3,7 @@ import { type KernelOption, kernelRemedy, lackText } from "../../host/kernel/opt
 import type { SystemRequirement } from "../../host/system/preflight.ts";
 import { privilegeRemedy } from "../../host/system/user-namespace.ts";
 import type { DiagnosisCode } from "./diagnoses.ts";
-import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
+import { type Finding, fail, okFinding, unchecked, warn } from "./finding.ts";
 
 export interface KernelFacts {
   readonly requirements: readonly SystemRequirement[];
@@ -27,7 +27,7 @@ const needs: Readonly<Record<SystemRequirement["name"], readonly [code: Diagnosi
 
 function requirement({ name, met, remedy }: SystemRequirement): Finding {
   const [code, why] = needs[name];
-  if (met) return ok(code, name === "root" ? "the command runs as root" : `${name} can be used`);
+  if (met) return okFinding(code, name === "root" ? "the command runs as root" : `${name} can be used`);
   if (name === "root") return warn(code, "the command does not run as root", why, "sudo weave doctor");
   return fail(code, `${name} is missing, or cannot be used`, why, remedy);
 }
@@ -56,8 +56,8 @@ function unprivileged({ isInUserNamespace }: KernelFacts): readonly Finding[] {
     "an unprivileged container cannot enlarge socket buffers beyond the outer machine's limits, which may cost speed and refuse large policies";
   const limits = "sysctl -w net.core.rmem_max=16777216 net.core.wmem_max=16777216";
   return [
-    { ...ok("unprivileged", programs), next: `if you need these, ${privilegeRemedy}` },
-    { ...ok("unprivileged", buffers), next: `on the machine that runs this container: ${limits}` },
+    { ...okFinding("unprivileged", programs), next: `if you need these, ${privilegeRemedy}` },
+    { ...okFinding("unprivileged", buffers), next: `on the machine that runs this container: ${limits}` },
   ];
 }
 
@@ -68,10 +68,10 @@ function unprivileged({ isInUserNamespace }: KernelFacts): readonly Finding[] {
 function options({ missingOptions }: KernelFacts): readonly Finding[] {
   if (missingOptions === undefined)
     return [unchecked("kernel", "the kernel's options were not checked, because that needs root", "sudo weave doctor")];
-  if (missingOptions.length === 0) return [ok("kernel", "the kernel has the options that weave uses")];
+  if (missingOptions.length === 0) return [okFinding("kernel", "the kernel has the options that weave uses")];
   return missingOptions.map((option) =>
     option.isRequired
       ? fail("kernel", lackText(option), "no router starts without it", kernelRemedy)
-      : { ...ok("kernel", lackText(option)), next: `if you need that, ${kernelRemedy}` },
+      : { ...okFinding("kernel", lackText(option)), next: `if you need that, ${kernelRemedy}` },
   );
 }

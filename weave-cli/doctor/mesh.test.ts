@@ -1,7 +1,7 @@
 /** Doctor's findings about a mesh, from answers as a router gives them. */
 import { expect, test } from "vitest";
 import { clockFindings } from "./clock.ts";
-import { type MeshFacts, meshFindings } from "./mesh.ts";
+import { type DoctorMeshFacts, meshFindings } from "./mesh.ts";
 
 const place = (name: string, self: boolean) => ({ text: "", kind: "host", id: `02:${name}`, name, self });
 const probe = (name: string, rest: object) => ({
@@ -27,7 +27,7 @@ const connection = (rest: object) => ({
   ...rest,
 });
 
-function facts(rest: object = {}, status: object = {}): MeshFacts {
+function facts(rest: object = {}, status: object = {}): DoctorMeshFacts {
   return {
     status: {
       router: {
@@ -55,9 +55,9 @@ function facts(rest: object = {}, status: object = {}): MeshFacts {
     hosts: [],
     enforcement: { hosts: [] },
     ...rest,
-  } as unknown as MeshFacts;
+  } as unknown as DoctorMeshFacts;
 }
-const problems = (given: MeshFacts) =>
+const problems = (given: DoctorMeshFacts) =>
   meshFindings(given)
     .filter(({ level }) => level !== "ok")
     .map(({ code, level, next }) => `${level} ${code}: ${next}`);
@@ -83,7 +83,7 @@ test("the remedy for a host that is gone is the command that ends the warning", 
   expect(remedies({ peers: [{ id: "02:h4", reachable: true, connections: [] }] })).toEqual([undefined]);
 });
 
-test.each<[string, MeshFacts, RegExp[]]>([
+test.each<[string, DoctorMeshFacts, RegExp[]]>([
   ["an upgrade without a restart", facts({ version: "1.1.0" }), [/^warn version: restart it/]],
   [
     "a host that does not answer",

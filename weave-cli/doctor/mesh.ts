@@ -24,10 +24,10 @@ import {
 import { dependenceTexts } from "../status/single-hosts.ts";
 import { clockFindings } from "./clock.ts";
 import type { DiagnosisCode } from "./diagnoses.ts";
-import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
+import { type Finding, fail, okFinding, unchecked, warn } from "./finding.ts";
 import { uplinkFindings } from "./uplinks.ts";
 
-export interface MeshFacts {
+export interface DoctorMeshFacts {
   readonly status: StatusView;
   readonly ready: ReadyView;
   /** The version of the `weave` command, which may differ from that of the running router. */
@@ -48,7 +48,7 @@ export interface MeshFacts {
  */
 const startsMax = 2;
 
-export function meshFindings(facts: MeshFacts): readonly Finding[] {
+export function meshFindings(facts: DoctorMeshFacts): readonly Finding[] {
   const { status } = facts;
   // Report only that this host is not a member, because all other findings would follow from that.
   if (status.router.excluded !== null)
@@ -104,7 +104,7 @@ export function meshFindings(facts: MeshFacts): readonly Finding[] {
  * Finds pairs of hosts that reach each other only through a single third host. These are only hints, because
  * everything works, and some NATs leave no choice.
  */
-function singleHosts({ hosts, status }: MeshFacts): readonly Finding[] {
+function singleHosts({ hosts, status }: DoctorMeshFacts): readonly Finding[] {
   const notChecked = (reason: string) =>
     unchecked(
       "single-host",
@@ -115,16 +115,17 @@ function singleHosts({ hosts, status }: MeshFacts): readonly Finding[] {
   const texts = dependenceTexts(hosts);
   const silent = hosts.filter(({ connected, ready }) => connected && ready === null);
   const unknown = silent.length === 0 ? [] : [notChecked(`${plural(silent.length, "host")} did not answer`)];
-  if (texts.length + unknown.length === 0) return [ok("single-host", "no two hosts depend on a single other host")];
+  if (texts.length + unknown.length === 0)
+    return [okFinding("single-host", "no two hosts depend on a single other host")];
   const next = `forward TCP and UDP port ${status.router.port} to one host of each pair, or add a second host that both can reach`;
-  return [...texts.map((text) => ({ ...ok("single-host", text), next })), ...unknown];
+  return [...texts.map((text) => ({ ...okFinding("single-host", text), next })), ...unknown];
 }
 
 /**
  * Finds other hosts that have failed to apply the mesh's restrictions. This host's own failures, offline hosts and
  * another recovery key have findings of their own.
  */
-function failedEnforcement({ enforcement, status }: MeshFacts): readonly Finding[] {
+function failedEnforcement({ enforcement, status }: DoctorMeshFacts): readonly Finding[] {
   if (enforcement === undefined)
     return [unchecked("enforcement", "the other hosts were not asked what they enforce", "run weave status")];
   return enforcement.hosts
@@ -140,17 +141,17 @@ function failedEnforcement({ enforcement, status }: MeshFacts): readonly Finding
 }
 
 /** The warnings that neither a failed readiness check nor the finding `uplink` reports. */
-function otherWarnings({ status, ready }: MeshFacts): readonly string[] {
+function otherWarnings({ status, ready }: DoctorMeshFacts): readonly string[] {
   const reported = [...ready.checks.map(({ detail }) => detail), ...deadUplinkTexts(status.uplinks)];
   return status.router.warnings.filter((text) => !reported.some((detail) => detail.includes(text)));
 }
 
-function hasBridge({ ready }: MeshFacts): boolean {
+function hasBridge({ ready }: DoctorMeshFacts): boolean {
   return ready.checks.every(({ name, ok: holds }) => name !== "bridge" || holds);
 }
 
-function versions({ status: { router }, version }: MeshFacts): Finding {
-  if (router.version === version) return ok("version", `command and router have version ${version}`);
+function versions({ status: { router }, version }: DoctorMeshFacts): Finding {
+  if (router.version === version) return okFinding("version", `command and router have version ${version}`);
   return warn(
     "version",
     `the command has version ${version}, the running router ${router.version}`,
@@ -161,11 +162,11 @@ function versions({ status: { router }, version }: MeshFacts): Finding {
 
 function floodFilter({ datapath: { floodFilter: filter } }: StatusView): readonly Finding[] {
   const { mode, xdpInterfaces, problem, flooded, dropped } = filter;
-  if (mode === "off") return [ok("flood-filter", "the flood filter is off (--flood-filter off)")];
+  if (mode === "off") return [okFinding("flood-filter", "the flood filter is off (--flood-filter off)")];
   const how = xdpInterfaces.length > 0 ? `XDP on ${xdpInterfaces.join(", ")} and in nftables` : "nftables";
   const findings = [
     problem === null
-      ? ok("flood-filter", `the flood filter runs in ${how}, and has dropped ${plural(dropped, "packet")}`)
+      ? okFinding("flood-filter", `the flood filter runs in ${how}, and has dropped ${plural(dropped, "packet")}`)
       : warn(
           "flood-filter",
           `the flood filter does not run as configured (${mode}): ${problem}`,
@@ -182,7 +183,7 @@ function floodFilter({ datapath: { floodFilter: filter } }: StatusView): readonl
 const identityNext = `on the copy, run ${newIdentityRemedy}. The original recovers within a minute; then start the containers that it refused meanwhile (docker ps --all)`;
 
 function identity({ router }: StatusView): readonly Finding[] {
-  if (router.fenced === null) return [ok("identity", "no other host has this host's identity")];
+  if (router.fenced === null) return [okFinding("identity", "no other host has this host's identity")];
   const matters = "other hosts reach only one of the two, and neither can start containers on the mesh";
   return [fail("identity", `another host has this host's identity: ${router.fenced}`, matters, identityNext)];
 }
@@ -226,7 +227,7 @@ const checks: Readonly<Record<string, readonly [code: DiagnosisCode, why: string
   ],
 };
 
-function readiness({ ready, status }: MeshFacts): readonly Finding[] {
+function readiness({ ready, status }: DoctorMeshFacts): readonly Finding[] {
   return ready.checks.flatMap(({ name, ok: holds, detail }) => {
     // Skip a check that fails because of a proxy or front end. The connection's finding has that cause and its remedy.
     if (
@@ -239,7 +240,7 @@ function readiness({ ready, status }: MeshFacts): readonly Finding[] {
     const [code, why, next] = checks[name] ?? (["router", "packets may not pass", "weave status"] as const);
     // The finding about the identity already covers this.
     if (code === "addresses" && status.router.fenced !== null) return [];
-    return [holds ? ok(code, detail) : fail(code, detail, why, next)];
+    return [holds ? okFinding(code, detail) : fail(code, detail, why, next)];
   });
 }
 
@@ -272,7 +273,7 @@ function connectionFinding(connection: ConnectionView, status: StatusView): Find
       "remove the cause that is named above; see also docs/guides/troubleshooting.md",
     );
   if (areBehindNats(connection, status))
-    return ok("connection", `${name} and this host are both behind NATs; other hosts connect them`);
+    return okFinding("connection", `${name} and this host are both behind NATs; other hosts connect them`);
   const isStale = status.peers.some(({ id, stale }) => stale && id === connection.id);
   if (isReachable(connection, status) && !isStale)
     return warn(
@@ -304,7 +305,7 @@ function crashes({ datapath, router }: StatusView): readonly Finding[] {
 }
 
 function path(
-  { to, reachable, path: way, via, sentence, candidates, rttMicros }: TraceView,
+  { to, reachable, path: pathKind, via, sentence, candidates, rttMicros }: TraceView,
   status: StatusView,
 ): Finding {
   const { port } = status.router;
@@ -315,8 +316,8 @@ function path(
     const next = `check that the router on ${name} runs (weave status there). If it does, ${open}`;
     return fail("path", sentence, `containers on this host and on ${name} cannot reach each other`, next);
   }
-  if ((direct?.blocked || way === "relay") && needsTunnel(to.id, status))
-    return ok(
+  if ((direct?.blocked || pathKind === "relay") && needsTunnel(to.id, status))
+    return okFinding(
       "path",
       `${name} answers probes through a proxy or tls:// (rtt ${roundTrip(rttMicros)}); UDP ${port} would be faster`,
     );
@@ -327,12 +328,12 @@ function path(
       both: `between this host and ${name}`,
     }[direct.blocked];
     const instead =
-      way === "fast"
+      pathKind === "fast"
         ? "the fast path still works, but broadcasts need a relay"
-        : `containers' packets are ${way === "relay" ? `relayed by ${via}` : "carried by the control connection (TCP)"}, much slower`;
+        : `containers' packets are ${pathKind === "relay" ? `relayed by ${via}` : "carried by the control connection (TCP)"}, much slower`;
     return warn("udp", `UDP ${port} does not arrive ${where}`, instead, open);
   }
-  if (way === "relay")
+  if (pathKind === "relay")
     return warn(
       "path",
       `packets to ${name} are relayed by ${via}${direct ? `: ${direct.why}` : ""}`,
@@ -340,7 +341,7 @@ function path(
       `weave trace ${hostArgument(to, status.peers)} shows all paths with their reasons`,
     );
   const fast = candidates.find((candidate) => candidate.path === "fast");
-  const slower = way === "sleeve" && fast !== undefined ? `; no fast path: ${fast.why}` : "";
+  const slower = pathKind === "sleeve" && fast !== undefined ? `; no fast path: ${fast.why}` : "";
   const carried = fast?.carrier === undefined ? "" : `; ${fast.why}`;
-  return ok("path", `${name} answers probes (${way}, rtt ${roundTrip(rttMicros)})${slower}${carried}`);
+  return okFinding("path", `${name} answers probes (${pathKind}, rtt ${roundTrip(rttMicros)})${slower}${carried}`);
 }

@@ -6,7 +6,7 @@ import { fallBackTo } from "../../base/ignored-errors.ts";
 import { familyOf, isIp, type Prefix } from "../../base/ip.ts";
 import { discoveryName, synthesized, wellKnownPrefix } from "../../base/nat64.ts";
 import { discoverNat64Prefix, hasUnderlayRoute, isIpv6Only } from "../../host/underlay/nat64.ts";
-import { type Finding, fail, ok } from "./finding.ts";
+import { type Finding, fail, okFinding } from "./finding.ts";
 
 /** Facts about the network of a host that has no IPv4 route to the internet. */
 export interface Ipv6Only {
@@ -46,7 +46,10 @@ export async function nat64Findings(
     isIp(address) && familyOf(await reachedAt(address, host)) === "IPv4" && !(await hasUnderlayRoute(address));
   if (addresses.length === 0 || (await Promise.all(addresses.map(isOutOfReach))).includes(false))
     return [
-      ok("nat64", `this host has only IPv6, and ${nat64Prefix ? `the NAT64 prefix ${nat64Prefix}` : "no NAT64"}`),
+      okFinding(
+        "nat64",
+        `this host has only IPv6, and ${nat64Prefix ? `the NAT64 prefix ${nat64Prefix}` : "no NAT64"}`,
+      ),
     ];
   const what = `this host has only IPv6, and cannot reach ${addresses.join(", ")}`;
   const why = "it cannot connect to hosts that have only these addresses";

@@ -1,5 +1,5 @@
 /** Checks the free memory and the kernel's connection tracking table. Pure. */
-import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
+import { type Finding, fail, okFinding, unchecked, warn } from "./finding.ts";
 
 export interface ResourceFacts {
   /** Undefined if /proc/meminfo cannot be read. */
@@ -26,13 +26,13 @@ function memory({ memoryAvailableBytes, running }: ResourceFacts): Finding {
   if (memoryAvailableBytes < memoryOut) return fail("memory", what, matters, "free some memory, or use a larger host");
   if (memoryAvailableBytes < memoryLow && !running)
     return warn("memory", what, matters, "free some memory, or use a larger host");
-  return ok("memory", what);
+  return okFinding("memory", what);
 }
 
 function connectionTable({ connections: { tracked, max } }: ResourceFacts): readonly Finding[] {
   if (max === 0) return [];
   const what = `the kernel tracks ${tracked} of at most ${max} connections`;
-  if (tracked < 0.75 * max) return [ok("conntrack", what)];
+  if (tracked < 0.75 * max) return [okFinding("conntrack", what)];
   const next = `sysctl -w net.netfilter.nf_conntrack_max=${2 * max}, and the same in /etc/sysctl.d`;
   const matters = "a full table drops new connections, and weave limits those of confined hosts once it is 75% full";
   return [(tracked < 0.99 * max ? warn : fail)("conntrack", what, matters, next)];

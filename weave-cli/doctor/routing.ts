@@ -8,7 +8,7 @@ import { listRoutes, localTable, lookUpRoute, mainTable, type Route } from "../.
 import { listRoutingRules, type RoutingRule } from "../../host/netlink/routing-rule.ts";
 import { secondaryUplinkTables } from "../../host/underlay/secondary-uplinks.ts";
 import { attachedHere } from "./attached.ts";
-import { type Finding, fail, ok, unchecked } from "./finding.ts";
+import { type Finding, fail, okFinding, unchecked } from "./finding.ts";
 import { outsideAddress } from "./host-probes.ts";
 
 /** A sample packet that must take one of weave's own routes. Doctor asks the kernel which route it would take. */
@@ -46,7 +46,8 @@ export async function routingFindings(range: Cidr): Promise<readonly Finding[]> 
     const rule = await culprit(sample, route, foreign);
     if (rule !== undefined) return [taken(sample, route, rule, own)];
   }
-  if (samples.length <= samplesMax) return [ok("routing", "no other program's routing rule takes the mesh's packets")];
+  if (samples.length <= samplesMax)
+    return [okFinding("routing", "no other program's routing rule takes the mesh's packets")];
   const what = `the routes to ${samples.length - samplesMax} of ${samples.length} destinations were not checked, because there are too many`;
   return [unchecked("routing", what, "ip route get ADDRESS shows the route to any address")];
 }

@@ -14,7 +14,7 @@ import { routeTo } from "../../host/netlink/route.ts";
 import { listTables } from "../../host/nftables/listing.ts";
 import { askDocker } from "../../host/runtimes/docker.ts";
 import { networkStacks } from "../../host/runtimes/runtime-container.ts";
-import { type Finding, fail, ok } from "./finding.ts";
+import { type Finding, fail, okFinding } from "./finding.ts";
 
 type Row = v.InferOutput<typeof RowSchema>;
 const RowSchema = v.object({
@@ -30,7 +30,7 @@ const outside = "192.0.2.1";
 const ownAddress = '$(hostname -i | grep -oE "([0-9]+[.]){3}[0-9]+" | head -n1)';
 const configure = `let servers listen on 0.0.0.0, and make programs announce the address of the host name, for example: --cluster.advertise-address=${ownAddress}:9094`;
 const missesServers = "and their published ports miss a server that listens only on the host name";
-const hint = (what: string, next: string): Finding => ({ ...ok("second-address", what), next });
+const hint = (what: string, next: string): Finding => ({ ...okFinding("second-address", what), next });
 
 /** For each state of a container, the finding for the containers with these names, given one row of each. */
 const findings = {

@@ -4,7 +4,7 @@ import { fallBackTo } from "../../base/ignored-errors.ts";
 import { serviceRulesIn, servicesTableId } from "../../host/containers/service-rules.ts";
 import { plural } from "../render.ts";
 import { attachedHere, nameOf } from "./attached.ts";
-import { type Finding, fail, ok } from "./finding.ts";
+import { type Finding, fail, okFinding } from "./finding.ts";
 
 /** Looks into each running container's namespace. Returns nothing without root, or if no container has services. */
 export async function serviceClientFindings(report: ReportView): Promise<readonly Finding[]> {
@@ -26,5 +26,7 @@ export async function serviceClientFindings(report: ReportView): Promise<readonl
       ),
     ];
   const count = names["in-force"].size;
-  return count === 0 ? [] : [ok("service-addresses", `the rules for services are in ${plural(count, "container")}`)];
+  return count === 0
+    ? []
+    : [okFinding("service-addresses", `the rules for services are in ${plural(count, "container")}`)];
 }

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { runPaths } from "../../api/paths.ts";
 import { hasLostSupervisor } from "../service/processes.ts";
 import { isRouterUnit } from "../service/systemd.ts";
-import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
+import { type Finding, fail, okFinding, unchecked, warn } from "./finding.ts";
 
 const notChecked = "so the mesh, the routing rules and the paths of containers were not checked";
 
@@ -35,7 +35,7 @@ export async function serviceFindings(): Promise<readonly Finding[]> {
     return [warn("supervisor", "the router's supervisor has ended", why, "weave launch (traffic continues)")];
   }
   if (!(await isRouterUnit("active"))) return [];
-  if (await isRouterUnit("enabled")) return [ok("unit", "the router starts at boot")];
+  if (await isRouterUnit("enabled")) return [okFinding("unit", "the router starts at boot")];
   const why = "after a reboot no router runs, and containers on weave's networks do not start";
   return [warn("unit", "weave.service is not enabled", why, "systemctl enable weave")];
 }

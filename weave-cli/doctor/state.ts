@@ -1,6 +1,6 @@
 /** Checks that the state directory is writable, has room, is intact, and belongs to this host alone. Pure. */
 import { newIdentityRemedy } from "../../base/remedies.ts";
-import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
+import { type Finding, fail, okFinding, unchecked, warn } from "./finding.ts";
 
 export interface StateFacts {
   readonly path: string;
@@ -42,7 +42,7 @@ export function stateFindings(facts: StateFacts): readonly Finding[] {
     ];
   if (writable)
     return [
-      ok("state-directory", exists ? `${path} is writable` : `${path} can be made`),
+      okFinding("state-directory", exists ? `${path} is writable` : `${path} can be made`),
       disk(facts),
       ...files(facts),
       ...identityFile(facts),
@@ -66,13 +66,13 @@ function disk({ path, freeBytes, freeFiles }: StateFacts): Finding {
       whenFull,
       `free some space there (df ${path}); the router recovers by itself`,
     );
-  if (freeBytes >= bytesLow) return ok("disk", `the disk of ${path} has room`);
+  if (freeBytes >= bytesLow) return okFinding("disk", `the disk of ${path} has room`);
   return warn("disk", `the disk of ${path} has ${left} left`, whenFull, "free some space");
 }
 
 function files({ path, exists, refusals }: StateFacts): readonly Finding[] {
   if (refusals.length > 0) return refusals.map((refusal) => refused(path, refusal));
-  return exists ? [ok("state-files", `the router can start with the files in ${path}`)] : [];
+  return exists ? [okFinding("state-files", `the router can start with the files in ${path}`)] : [];
 }
 
 function refused(path: string, { code, message, file }: StateRefusal): Finding {
@@ -100,7 +100,7 @@ function refused(path: string, { code, message, file }: StateRefusal): Finding {
 function identityFile({ path, identityMode: mode }: StateFacts): readonly Finding[] {
   if (mode === undefined) return [];
   const file = `${path}/identity.json`;
-  if ((mode & 0o077) === 0) return [ok("identity-file", `${file} is open to its owner only`)];
+  if ((mode & 0o077) === 0) return [okFinding("identity-file", `${file} is open to its owner only`)];
   return [
     fail(
       "identity-file",

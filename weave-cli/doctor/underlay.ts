@@ -2,7 +2,7 @@
 
 import { minOf } from "../../base/lists.ts";
 import { type RangeUse, widerRoutesText } from "../../host/underlay/range-use.ts";
-import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
+import { type Finding, fail, okFinding, unchecked, warn } from "./finding.ts";
 
 export interface UnderlayFacts {
   readonly port: number;
@@ -11,7 +11,7 @@ export interface UnderlayFacts {
   /** Process ids of this host's router and datapath process. Empty if neither runs. */
   readonly ours: readonly number[];
   /** The process id of a datapath process that still runs although its router has ended. */
-  readonly bereft: number | undefined;
+  readonly orphanedDatapath: number | undefined;
   /** Interfaces over which other hosts are reached. */
   readonly devices: readonly { readonly name: string; readonly mtu: number; readonly isTunnel: boolean }[];
   /** MTU of containers' interfaces. */
@@ -39,12 +39,12 @@ export function underlayFindings(facts: UnderlayFacts): readonly Finding[] {
   return [...portFindings(facts), ...routerFinding(facts), mtuFinding(facts), rangeFinding(facts)];
 }
 
-function routerFinding({ bereft }: UnderlayFacts): readonly Finding[] {
-  if (bereft === undefined) return [];
+function routerFinding({ orphanedDatapath }: UnderlayFacts): readonly Finding[] {
+  if (orphanedDatapath === undefined) return [];
   return [
     fail(
       "router",
-      `the router ended, and its datapath process (${bereft}) still runs`,
+      `the router ended, and its datapath process (${orphanedDatapath}) still runs`,
       "no container can be attached, and this host does not connect to new hosts. Nothing restarts the datapath process if it hangs or ends",
       "weave launch, or systemctl start weave; weave logs says why it ended. Do not end the datapath process",
     ),
@@ -63,7 +63,7 @@ function portFindings(facts: UnderlayFacts): readonly Finding[] {
     ];
   const taken = facts.listeners.filter((listener) => listener.port === port && !isOurs(listener, facts));
   if (taken.length === 0)
-    return [ok("control-port", `TCP and UDP ${port} are ${facts.ours.length > 0 ? "weave's" : "free"}`)];
+    return [okFinding("control-port", `TCP and UDP ${port} are ${facts.ours.length > 0 ? "weave's" : "free"}`)];
   return taken.map((listener) => {
     const who = `${listener.program ?? "a process of another namespace"}${listener.pid === undefined ? "" : ` (process ${listener.pid})`}`;
     const what = `${listener.protocol.toUpperCase()} ${listener.address}:${listener.port} is in use by ${who}`;
@@ -98,7 +98,7 @@ function mtuFinding({ devices, overlayMtu, tunnelBytes }: UnderlayFacts): Findin
     const loss = fitting < 1_280 ? ". Containers have no IPv6 with an MTU below 1280" : "";
     // A VPN's small MTU is not a misconfiguration, and its user can rarely raise it.
     if (small.every(({ isTunnel }) => isTunnel))
-      return ok(
+      return okFinding(
         code,
         `weave splits the packets that do not fit the VPN (${shown(small)}); weave set --mtu ${fitting} on all hosts would avoid that${loss}`,
       );
@@ -118,7 +118,7 @@ function mtuFinding({ devices, overlayMtu, tunnelBytes }: UnderlayFacts): Findin
   const spare = minOf(devices.map(({ mtu }) => mtu)) - tunnelBytes;
   const more =
     spare >= overlayMtu + 500 ? `; --mtu ${spare} would allow larger packets, if you set it on all hosts` : "";
-  return ok(code, `containers' MTU ${overlayMtu} fits the underlay (${shown(devices)})${more}`);
+  return okFinding(code, `containers' MTU ${overlayMtu} fits the underlay (${shown(devices)})${more}`);
 }
 
 function rangeFinding({ range, rangeUse }: UnderlayFacts): Finding {
@@ -130,10 +130,10 @@ function rangeFinding({ range, rangeUse }: UnderlayFacts): Finding {
     );
   const { conflicts, widerRoutes } = rangeUse;
   if (conflicts.length + widerRoutes.length === 0)
-    return ok("range", `this host uses no address of the range ${range} outside the mesh`);
+    return okFinding("range", `this host uses no address of the range ${range} outside the mesh`);
   if (conflicts.length === 0)
     return {
-      ...ok("range", widerRoutesText(range, widerRoutes)),
+      ...okFinding("range", widerRoutesText(range, widerRoutes)),
       next: `if none has, confirm the range with weave set --ipalloc-range ${range}`,
     };
   return fail(

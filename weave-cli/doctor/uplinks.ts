@@ -11,9 +11,9 @@ import { lookUpRoute, routeTo } from "../../host/netlink/route.ts";
 import { sendProbes } from "../../host/probe/probe.ts";
 import { internetSample } from "../../host/underlay/route.ts";
 import { readUplinks, type Uplink } from "../../host/underlay/uplinks.ts";
-import { type Finding, ok, warn } from "./finding.ts";
+import { type Finding, okFinding, warn } from "./finding.ts";
 import { isObstacle, obstacleText, remedyFor } from "./firewall.ts";
-import type { Way } from "./probe-ways.ts";
+import type { UnderlayPath } from "./probe-paths.ts";
 
 /** Turns the state of the uplinks, as the router reports it, into findings. */
 export function uplinkFindings(uplinks: readonly UplinkView[]): readonly Finding[] {
@@ -28,7 +28,7 @@ export function uplinkFindings(uplinks: readonly UplinkView[]): readonly Finding
   const isUsed = uplinks.some(({ state }) => state === "in-use");
   const names = [...new Set(uplinks.map((uplink) => uplink.interface))].join(", ");
   if (dead.length > 0 || uplinks.length === 0) return dead;
-  if (isUsed) return [ok("uplink", `the first uplink is in use (${names})`)];
+  if (isUsed) return [okFinding("uplink", `the first uplink is in use (${names})`)];
   return [
     warn(
       "uplink",
@@ -43,14 +43,16 @@ export function uplinkFindings(uplinks: readonly UplinkView[]): readonly Finding
  * Leaves out the paths that the kernel routes through a dead uplink. Doctor's pings and dials follow the kernel's
  * routes, so they would fail there, and doctor would wrongly blame the other hosts.
  */
-export async function waysBesideDeadUplinks(
-  ways: readonly Way[],
+export async function pathsAvoidingDeadUplinks(
+  underlayPaths: readonly UnderlayPath[],
   uplinks: readonly UplinkView[],
-): Promise<readonly Way[]> {
+): Promise<readonly UnderlayPath[]> {
   const dead = uplinks.filter(({ state }) => state === "dead").map((uplink) => uplink.interface);
-  if (dead.length === 0) return ways;
-  const routes = await Promise.all(ways.map(async ({ address }) => (isIp(address) ? routeTo(address) : undefined)));
-  return ways.filter((_, at) => routes[at]?.gateway === undefined || !dead.includes(routes[at].device ?? ""));
+  if (dead.length === 0) return underlayPaths;
+  const routes = await Promise.all(
+    underlayPaths.map(async ({ address }) => (isIp(address) ? routeTo(address) : undefined)),
+  );
+  return underlayPaths.filter((_, at) => routes[at]?.gateway === undefined || !dead.includes(routes[at].device ?? ""));
 }
 
 /**

@@ -28,7 +28,7 @@ export interface K3sSettings {
   readonly image: string | undefined;
 }
 
-export interface MeshFacts {
+export interface K3sMeshFacts {
   readonly range: string;
   readonly mtu: number;
   /** The DNS domain of containers. */
@@ -44,7 +44,7 @@ const kubeletArgument = "cloud-provider=external";
 const installer = "curl -sfL https://get.k3s.io |";
 
 /** Returns the k3s server's file for `config.yaml.d`. A key that ends in `+` appends to the user's own list. */
-export function serverConfiguration(settings: K3sSettings, mesh: MeshFacts): string {
+export function serverConfiguration(settings: K3sSettings, mesh: K3sMeshFacts): string {
   const configuration = {
     token: settings.serverToken,
     "agent-token": settings.agentToken,
@@ -68,7 +68,7 @@ export function serverConfiguration(settings: K3sSettings, mesh: MeshFacts): str
 }
 
 /** Returns the manifests that k3s applies at its start. `chart` is the packed Helm chart, in base64. */
-export function manifests(settings: K3sSettings, mesh: MeshFacts, chart: string): string {
+export function manifests(settings: K3sSettings, mesh: K3sMeshFacts, chart: string): string {
   const values = {
     ...(settings.image !== undefined && { image: settings.image }),
     k3s: true,

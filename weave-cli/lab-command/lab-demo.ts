@@ -13,9 +13,9 @@ import { buildMap, linkText } from "../diagnosis/map.ts";
 import { labDown } from "../lab/down.ts";
 import { labError } from "../lab/error.ts";
 import { labRun, withMeshDns } from "../lab/exec.ts";
-import { clientOf } from "../lab/host-process.ts";
+import { createLabClient } from "../lab/host-process.ts";
 import { labCut, labHeal } from "../lab/link.ts";
-import { labMapLink } from "../lab/map-door.ts";
+import { labMapLink } from "../lab/map-proxy.ts";
 import { labKill, labStart } from "../lab/power.ts";
 import { hostNamed, nameFlag, readLab } from "../lab/state.ts";
 import { attachContainers, labUp } from "../lab/up.ts";
@@ -130,7 +130,7 @@ async function showRound(stage: Stage, expected: HostView["path"]): Promise<Roun
 async function playRound({ name, signal }: Stage, to: string, expected: HostView["path"]) {
   const args = ["-4", "-n", "-c2", `-i${pingEveryMs / 1_000}`, "-w10", to];
   const ping = await withMeshDns({ lab: name, member: "h2c1", command: "ping", args });
-  const router = clientOf(hostNamed(await readLab(name), "h2"));
+  const router = createLabClient(hostNamed(await readLab(name), "h2"));
   const deadline = performance.now() + timeoutMs;
   let answers: readonly RegExpExecArray[] = [];
   while (performance.now() < deadline) {

@@ -11,7 +11,7 @@ import { layouts } from "../lab/layout.ts";
 import type { LineRule } from "../lab/line.ts";
 import { type LinkChoice, labCut, labHeal, labSetLine } from "../lab/link.ts";
 import { labList, labShow } from "../lab/list.ts";
-import { labMapLink } from "../lab/map-door.ts";
+import { labMapLink } from "../lab/map-proxy.ts";
 import { natKinds } from "../lab/nat.ts";
 import { pingMatrix } from "../lab/ping-matrix.ts";
 import { labKill, labStart, type Victim } from "../lab/power.ts";
@@ -20,8 +20,8 @@ import { labRoam } from "../lab/roam.ts";
 import {
   type Family,
   families,
+  type LabTopology,
   labNameDefault,
-  type Topology,
   topologies,
   type Underlay,
   underlays,
@@ -40,7 +40,7 @@ interface NamedOptions extends OutputOptions {
 interface UpOptions extends NamedOptions {
   readonly hosts: string;
   readonly containers: string;
-  readonly topology: Topology;
+  readonly topology: LabTopology;
   readonly underlay: Underlay;
   readonly nat?: string;
   readonly layout?: string;

@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import { readSysctl } from "../../host/devices/sysctl.ts";
 import { buildMap } from "../diagnosis/map.ts";
-import { listenOnMachine } from "../lab/map-door.ts";
+import { listenOnMachine } from "../lab/map-proxy.ts";
 import { assertLabCanRun, isPrivileged, runInUserNamespace } from "../lab/privileges.ts";
 import { note } from "../output.ts";
 

@@ -16,7 +16,7 @@ import { readText } from "../../host/files/text-file.ts";
 import { installation, isProgram } from "../../host/program.ts";
 import { runInBackground } from "../../host/run.ts";
 import { labError } from "./error.ts";
-import { commandLineOf, isAlive, type ProcessRecord, processesIn, recordOf } from "./process.ts";
+import { commandLineOf, isLabProcessAlive, type ProcessRecord, processesIn, recordOf } from "./process.ts";
 import { hostsOf, type Lab, type LabHost, labFolder, readHolder } from "./state.ts";
 import { addressToDial, isLinked } from "./underlay.ts";
 import { entryTo } from "./virtual-host.ts";
@@ -46,7 +46,7 @@ export function tokenFile(lab: string): string {
  * Returns a client with which code outside the host calls the host's router. The default timeout is long, because all
  * routers of a lab may share one processor.
  */
-export function clientOf(host: Pick<LabHost, "folder">, timeoutMs = 20_000): WeaveClient {
+export function createLabClient(host: Pick<LabHost, "folder">, timeoutMs = 20_000): WeaveClient {
   return new WeaveClient({ socket: join(host.folder, "run/weave.sock"), timeoutMs });
 }
 
@@ -90,12 +90,12 @@ export async function inviteHosts(lab: Lab, founder: LabHost): Promise<void> {
     seconds: 366 * 86_400,
     addresses: [addressToDial(founder, founder) ?? founder.address],
   };
-  const { token } = await clientOf(founder).call("POST /v1/members/invitations", request);
+  const { token } = await createLabClient(founder).call("POST /v1/members/invitations", request);
   await writeFile(tokenFile(lab.name), token, { mode: 0o600 });
 }
 
 /** Starts the host's router, unless it runs already. `awaitRouter` waits until it is ready. @throws LAB_HOST_DOWN */
-export async function startRouter(lab: Lab, host: LabHost): Promise<void> {
+export async function startLabRouter(lab: Lab, host: LabHost): Promise<void> {
   if ((await processesOf(host, "router")).length > 0) return;
   await mkdir(join(host.folder, "run"), { recursive: true, mode: 0o755 });
   const inside = [...(await entryTo(lab, host)), "--", launcherOf(lab, host), ...launchArguments(lab, host)];
@@ -114,13 +114,14 @@ export async function startRouter(lab: Lab, host: LabHost): Promise<void> {
  * as its process has ended
  */
 export async function awaitRouter(lab: Lab, host: LabHost, idleMsMax = 60_000, signal?: AbortSignal): Promise<void> {
-  const client = clientOf(host);
+  const client = createLabClient(host);
   const { socket, startStep } = runPaths({ WEAVE_RUN_DIR: join(host.folder, "run") });
   const progress = {
     async pids() {
       // Prefer the launched process: it is not recognizable as a router until `nsenter` and the launcher have run.
       const launched = launchedOf.get(host.netns);
-      const processes = launched && (await isAlive(launched)) ? [launched] : await processesOf(host, "router");
+      const processes =
+        launched && (await isLabProcessAlive(launched)) ? [launched] : await processesOf(host, "router");
       return processes.map(({ pid }) => pid);
     },
     step: () => readText(startStep) || "loading its program",
@@ -142,7 +143,7 @@ export async function awaitRouter(lab: Lab, host: LabHost, idleMsMax = 60_000, s
     if (ended) return "ended";
     signal?.throwIfAborted();
     const launched = launchedOf.get(host.netns);
-    ended = launched !== undefined && !(await isAlive(launched));
+    ended = launched !== undefined && !(await isLabProcessAlive(launched));
     return undefined;
   });
   if (outcome.ok && outcome.value === "ready") return;

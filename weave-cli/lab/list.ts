@@ -4,14 +4,14 @@ import { existsSync } from "node:fs";
 import { fallBackTo } from "../../base/ignored-errors.ts";
 import { ipOf } from "../../base/ip.ts";
 import { netnsOfName } from "../../host/netns.ts";
-import { clientOf } from "./host-process.ts";
+import { createLabClient } from "./host-process.ts";
 import type { HostNat, Layout } from "./layout.ts";
-import { hostsOf, type Lab, type LabHost, labNames, readLab, type Topology } from "./state.ts";
+import { hostsOf, type Lab, type LabHost, type LabTopology, labNames, readLab } from "./state.ts";
 import { isUp } from "./virtual-host.ts";
 
 export interface LabView {
   readonly name: string;
-  readonly topology: Topology;
+  readonly topology: LabTopology;
   readonly encrypt: boolean;
   readonly createdAt: string;
   readonly hosts: readonly LabHostView[];
@@ -65,7 +65,7 @@ export async function describeLab(lab: Lab): Promise<LabView> {
 async function describeHost(host: LabHost): Promise<LabHostView> {
   const up = await isUp(host);
   const attached = up
-    ? await clientOf(host).call("GET /v1/containers").catch(fallBackTo(undefined, "lab-router-does-not-answer"))
+    ? await createLabClient(host).call("GET /v1/containers").catch(fallBackTo(undefined, "lab-router-does-not-answer"))
     : undefined;
   const containers = await Promise.all(
     host.containers.map(async (container): Promise<LabContainerView> => {

@@ -161,7 +161,7 @@ function timeoutOf(lab: Lab): number {
  * `zone` discard all mappings in one transaction.
  */
 function rulesOf(kind: HostNat, lan: Lan, timeoutSeconds: number, zone: number): Transaction {
-  const { passing = [], inbound = [], source = [], own = [] } = peculiarities(translateTo(lan.address))[kind] ?? {};
+  const { passing = [], inbound = [], source = [], own = [] } = natVariants(translateTo(lan.address))[kind] ?? {};
   const to = new Transaction({ family: "ip", name: "nat" });
   to.replaceTable();
   const remembers = { flags: ["dynamic", "timeout"], timeoutMs: 1_000 * timeoutSeconds, size: 65_536 } as const;
@@ -191,7 +191,7 @@ function rulesOf(kind: HostNat, lan: Lan, timeoutSeconds: number, zone: number):
 }
 
 /** The rules by which a kind of NAT differs from Linux's plain masquerading. */
-interface Peculiarity {
+interface NatVariant {
   /** Rules that see each forwarded packet, before the common rules do. */
   readonly passing?: readonly Rule[];
   /** DNAT rules, which see the first packet of each flow, from whichever side it comes. */
@@ -217,7 +217,7 @@ function nextPort(): Rule {
   return [...isOutbound, masquerade({ port: { select: { sequence: map.length }, map } })];
 }
 
-const peculiarities = (toHost: Statement): Readonly<Partial<Record<HostNat, Peculiarity>>> => ({
+const natVariants = (toHost: Statement): Readonly<Partial<Record<HostNat, NatVariant>>> => ({
   "one-to-one": { inbound: [[isInbound, toHost]] },
   "full-cone": {
     passing: [[...isOutbound, update("mapped", "udp sport")]],

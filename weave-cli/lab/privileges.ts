@@ -7,7 +7,7 @@ import { readText } from "../../host/files/text-file.ts";
 import { installation } from "../../host/program.ts";
 import { run, runInForeground } from "../../host/run.ts";
 import { labError } from "./error.ts";
-import { inheritedSocketVariable } from "./map-door.ts";
+import { inheritedSocketVariable } from "./map-proxy.ts";
 
 const script = `${installation}/weave-cli/lab/namespaces.sh`;
 const refusedStatus = 9;

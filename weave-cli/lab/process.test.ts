@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { expect, onTestFinished, test } from "vitest";
-import { isAlive, killAndWait, type ProcessRecord, recordOf, withDescendants } from "./process.ts";
+import { isLabProcessAlive, killAndWait, type ProcessRecord, recordOf, withDescendants } from "./process.ts";
 
 test("kills a process with its child, unless its start time shows that the id was reused", async () => {
   const shell = spawn("sh", ["-c", "sleep 300 & echo $!; wait"]);
@@ -12,8 +12,8 @@ test("kills a process with its child, unless its start time shows that the id wa
   onTestFinished(() => killAndWait([parent, child]));
 
   await killAndWait(await withDescendants([{ pid: parent.pid, startTime: parent.startTime - 1 }]));
-  expect([await isAlive(parent), await isAlive(child)]).toEqual([true, true]);
+  expect([await isLabProcessAlive(parent), await isLabProcessAlive(child)]).toEqual([true, true]);
 
   await killAndWait(await withDescendants([parent]));
-  expect([await isAlive(parent), await isAlive(child)]).toEqual([false, false]);
+  expect([await isLabProcessAlive(parent), await isLabProcessAlive(child)]).toEqual([false, false]);
 });

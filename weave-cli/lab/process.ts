@@ -35,16 +35,16 @@ function statOf(pid: number): { record: ProcessRecord; parent: number } | undefi
   }
 }
 
-export async function isAlive(process: ProcessRecord): Promise<boolean> {
+export async function isLabProcessAlive(process: ProcessRecord): Promise<boolean> {
   return (await recordOf(process.pid))?.startTime === process.startTime;
 }
 
 /** Sends SIGKILL to those of the processes that still run, and waits up to five seconds until they are gone. */
 export async function killAndWait(victims: readonly ProcessRecord[]): Promise<void> {
-  for (const victim of victims) if (await isAlive(victim)) signalProcess(victim.pid, "SIGKILL");
+  for (const victim of victims) if (await isLabProcessAlive(victim)) signalProcess(victim.pid, "SIGKILL");
   const deadline = performance.now() + 5_000;
   for (const victim of victims) {
-    while ((await isAlive(victim)) && performance.now() < deadline) await sleep(5);
+    while ((await isLabProcessAlive(victim)) && performance.now() < deadline) await sleep(5);
   }
 }
 
@@ -58,7 +58,7 @@ export async function processesIn(
 ): Promise<readonly ProcessRecord[]> {
   const mounts = new Set<string>();
   for (const owner of mountsOf) {
-    const inode = (await isAlive(owner)) ? namespaceOf(owner.pid, "mnt") : undefined;
+    const inode = (await isLabProcessAlive(owner)) ? namespaceOf(owner.pid, "mnt") : undefined;
     if (inode !== undefined) mounts.add(inode);
   }
   const nets = new Set([...netnsInodes].map((inode) => `net:[${inode}]`));

@@ -28,7 +28,7 @@ import type { NatKind } from "./nat.ts";
 import type { ProcessRecord } from "./process.ts";
 
 export const topologies = ["full", "line", "ring", "star"] as const;
-export type Topology = (typeof topologies)[number];
+export type LabTopology = (typeof topologies)[number];
 
 /** The underlay's address families: both, with hosts dialled by IPv4; or IPv6 alone. */
 export const underlays = ["both", "ipv6"] as const;
@@ -51,7 +51,7 @@ export interface Lab {
   readonly hosts: number;
   /** The number of containers on each host. Those of h1 are called h1c1, h1c2, … */
   readonly containers: number;
-  readonly topology: Topology;
+  readonly topology: LabTopology;
   /** The IP versions of the underlay. The default is both. */
   readonly underlay?: Underlay;
   /** The kind of NAT in front of each host, by host name. A host without an entry has no NAT. */

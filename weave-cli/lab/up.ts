@@ -10,7 +10,7 @@ import { atOnce } from "./at-once.ts";
 import { buildLab, type LabRequest } from "./build.ts";
 import { labDown } from "./down.ts";
 import { labError } from "./error.ts";
-import { awaitRouter, clientOf, founderOf, inviteHosts, startRouter, tokenFile } from "./host-process.ts";
+import { awaitRouter, createLabClient, founderOf, inviteHosts, startLabRouter, tokenFile } from "./host-process.ts";
 import { ensureLine } from "./line.ts";
 import { describeLab, type LabView } from "./list.ts";
 import { hostsOf, type Lab, type LabHost } from "./state.ts";
@@ -66,7 +66,7 @@ export async function startHosts(
 ): Promise<void> {
   const start = async (host: LabHost) => {
     await ensureLine(lab, host);
-    await startRouter(lab, host);
+    await startLabRouter(lab, host);
     await awaitRouter(lab, host, idleMsMax, signal);
   };
   const founder = founderOf(lab);
@@ -79,7 +79,7 @@ export async function startHosts(
 
 /** Attaches every container of the host to the mesh. A container that is attached already keeps its address. */
 export async function attachContainers(host: LabHost): Promise<void> {
-  const client = clientOf(host);
+  const client = createLabClient(host);
   await atOnce(host.containers, async (container) => {
     await client.call("POST /v1/containers", { container: netnsOfName(container.netns), names: [container.name] });
   });
@@ -95,7 +95,7 @@ export async function awaitConnections(lab: Lab, deadline: number, signal?: Abor
     const wanted = hosts.filter((peer) => peer.number !== host.number && isLinked(lab, host.number, peer.number));
     await awaitPeers(lab, host, wanted, deadline, signal);
     signal?.throwIfAborted();
-    await clientOf(host).call("GET /v1/ring", {}, Math.max(1_000, deadline - performance.now()));
+    await createLabClient(host).call("GET /v1/ring", {}, Math.max(1_000, deadline - performance.now()));
   });
 }
 
@@ -106,7 +106,7 @@ async function awaitPeers(
   deadline: number,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const client = clientOf(host);
+  const client = createLabClient(host);
   for (;;) {
     const status = await client.call("GET /v1/status").catch(fallBackTo(undefined, "lab-router-is-asked-again"));
     const connections = status?.connections ?? [];

@@ -19,7 +19,7 @@ import { labError } from "./error.ts";
 import { connectNat } from "./nat-router.ts";
 import {
   commandLineOf,
-  isAlive,
+  isLabProcessAlive,
   killAndWait,
   type ProcessRecord,
   processesIn,
@@ -110,7 +110,7 @@ export async function clearNamespaces(names: readonly string[], holders: readonl
  */
 export async function entryTo(lab: Lab, host: LabHost, netns: string = host.netns): Promise<readonly string[]> {
   const holder = await readHolder(host);
-  if (holder !== undefined && (await isAlive(holder))) {
+  if (holder !== undefined && (await isLabProcessAlive(holder))) {
     return [`--target=${holder.pid}`, "--mount", "--uts", `--net=${netnsOfName(netns)}`];
   }
   throw labError(
@@ -125,7 +125,7 @@ export async function entryTo(lab: Lab, host: LabHost, netns: string = host.netn
 
 export async function isUp(host: LabHost): Promise<boolean> {
   const holder = await readHolder(host);
-  return holder !== undefined && (await isAlive(holder));
+  return holder !== undefined && (await isLabProcessAlive(holder));
 }
 
 export async function makeContainer(netns: string): Promise<void> {

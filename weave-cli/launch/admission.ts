@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../../api/client.ts";
 import type { ConnectionView, StatusView } from "../../api/status.ts";
 import { WeaveError } from "../../base/error.ts";
-import { isProblem } from "../doctor/finding.ts";
+import { isProblemFinding } from "../doctor/finding.ts";
 import { nat64Findings, readIpv6Only, unansweredAddresses } from "../doctor/nat64.ts";
 import { cliError } from "../error.ts";
 import { note } from "../output.ts";
@@ -57,7 +57,7 @@ export async function awaitAdmission(): Promise<StatusView> {
       connections.length > 0 &&
       connections.every((connection) => failedAtTlsAddress(connection) && connection.reasonCode === "tunnel-refused");
     if (pausedMs < 1_000 * admissionSeconds + admissionRoundTrips * status.router.roundTripMs && !isRefused) continue;
-    const [noIpv4] = (await nat64Findings(await readIpv6Only(), unansweredAddresses(status))).filter(isProblem);
+    const [noIpv4] = (await nat64Findings(await readIpv6Only(), unansweredAddresses(status))).filter(isProblemFinding);
     const advice = noIpv4 ? [`${noIpv4.what}.`, `To reach the mesh: ${noIpv4.next}.`] : firewallAdvice;
     const lines = [
       "this host has not joined yet; the router keeps trying.",

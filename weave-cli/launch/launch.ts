@@ -41,8 +41,8 @@ import {
   checkOrders,
   offline,
   routerEnvironment,
+  routerRunsAs,
   runningRouter,
-  runsAs,
   startRouter,
 } from "../service/router-service.ts";
 import { adoptProxy, inheritsProxy, proxyDraft } from "../service/stored-proxy.ts";
@@ -68,11 +68,11 @@ import { stopRouter } from "./stop.ts";
 type Flags = ReadonlyMap<string, string>;
 
 /** The options that choose how a host is admitted to its mesh. They exclude each other. */
-const waysIn = ["join", "open", "password-file"];
+const admissionOptions = ["join", "open", "password-file"];
 
-/** Returns the options among `waysIn` that the flags choose. `--no-open` chooses none. */
-function chosenWaysIn(flags: Flags): readonly string[] {
-  return waysIn.filter((name) => (name === "open" ? flags.get(name) === "true" : flags.has(name)));
+/** Returns the options among `admissionOptions` that the flags choose. `--no-open` chooses none. */
+function chosenAdmissionOptions(flags: Flags): readonly string[] {
+  return admissionOptions.filter((name) => (name === "open" ? flags.get(name) === "true" : flags.has(name)));
 }
 
 /** Runs `weave launch` and `weave join`. `words` are the arguments: the peers, and perhaps a token among them. */
@@ -90,7 +90,7 @@ export async function launch(words: readonly string[], options: Readonly<Record<
   using _draft = proxyDraft();
   const asked = withChanges(readSettings(), changesOf(flags, peers));
   assertSecretsInPlace(flags, asked);
-  assertOneWayIn(flags, asked);
+  assertOneAdmissionOption(flags, asked);
   // The command handles `--identity new` itself and does not pass it on, so that no restart of the router repeats it.
   const isCopy = flags.get("identity") === "new";
   if (isCopy) flags.delete("identity");
@@ -133,14 +133,14 @@ async function isLaunched(running: StatusView, flags: Flags, peers: readonly str
   const { router, ipam, targets } = running;
   const isOutside = router.admission === "invitation" ? await isOutsider(running) : ipam.range === null;
   if (isOutside && flags.has("join")) return false;
-  const mayChooseAgain = isOutside && chosenWaysIn(flags).length > 0;
+  const mayChooseAgain = isOutside && chosenAdmissionOptions(flags).length > 0;
   if (!mayChooseAgain) assertMember(router, isOutside);
   const orders = {
     configuration: withChanges(readSettings(), changesOf(flags, [])),
     arguments: argumentsOf(flags, []),
   };
   const hasPeers = peers.every((peer) => targets.some(({ target }) => target === peer));
-  if ((await runsAs(orders)) && hasPeers) return true;
+  if ((await routerRunsAs(orders)) && hasPeers) return true;
   if (mayChooseAgain) return false;
   throw new WeaveError(
     "ROUTER_ALREADY_RUNNING",
@@ -173,7 +173,7 @@ function assertMember({ excluded, fenced, admission }: StatusView["router"], isO
  * because an admin may undo the cause.
  * @throws NOT_A_MEMBER
  */
-async function assertNotShutOut(): Promise<void> {
+async function assertNotEjectedOrFenced(): Promise<void> {
   const status = await new WeaveClient().call("GET /v1/status");
   // A host that has not joined yet can be refused for a moment, for example while the mesh is founded.
   const isEjected = status.router.excluded !== null && !(await isOutsider(status));
@@ -225,7 +225,7 @@ function argumentsOf(flags: Flags, peers: readonly string[]): readonly string[] 
  */
 function changesOf(flags: Flags, peers: readonly string[]): Changes {
   const changes = new Map<string, string | undefined>();
-  if (chosenWaysIn(flags).length > 0) {
+  if (chosenAdmissionOptions(flags).length > 0) {
     changes.set("open", undefined);
     changes.set("password-file", undefined);
   }
@@ -255,8 +255,8 @@ function assertSecretsInPlace(flags: Flags, configuration: string): void {
  * rejects `--identity new` without any way to join, because the router would then found a new mesh.
  * @throws CONFIG_INVALID
  */
-export function assertOneWayIn(flags: Flags, configuration: string): void {
-  const rival = chosenWaysIn(flags).find((name) => name !== "join");
+export function assertOneAdmissionOption(flags: Flags, configuration: string): void {
+  const rival = chosenAdmissionOptions(flags).find((name) => name !== "join");
   if (flags.has("join") && rival !== undefined)
     throw invalidSetting(`--${rival}`, "a token is for a mesh with invitations. Remove this flag");
   if (flags.get("identity") !== "new") return;
@@ -323,14 +323,14 @@ async function noteWiderRoutes({ ipam }: StatusView): Promise<void> {
 }
 
 async function report(admitted: StatusView, flags: Flags, json: boolean, changed: boolean): Promise<void> {
-  await assertNotShutOut();
+  await assertNotEjectedOrFenced();
   const isRouted = admitted.ipam.mode === "routed" || storedValue("mode") === "routed";
   const { status, hasNetwork } = isRouted
     ? { status: admitted, hasNetwork: false }
     : await awaitDockerNetwork(admitted, flags.has("join"));
   await awaitHostNames(status);
   // A host that was ejected while its router was stopped may have learned of that during the waits above.
-  await assertNotShutOut();
+  await assertNotEjectedOrFenced();
   // Skip the warning about the file with the recovery phrase, because `showRecoveryPhrase` gives the same advice below.
   const phraseFile = recoveryPhraseFile(status.router.stateDirectory);
   for (const warning of status.router.warnings) if (!warning.includes(phraseFile)) note(`weave: warning: ${warning}`);

@@ -10,7 +10,7 @@ import { WeaveError } from "../../base/error.ts";
 import { assertRoot } from "../error.ts";
 import { note, type OutputOptions, print } from "../output.ts";
 import { table } from "../render.ts";
-import { checkOrders, lastFailure, runningRouter, runsAs } from "../service/router-service.ts";
+import { checkOrders, lastFailure, routerRunsAs, runningRouter } from "../service/router-service.ts";
 import { adoptProxy, proxyDraft, storeWithProxy } from "../service/stored-proxy.ts";
 import { hasIdentity, readSettings, storedValue, withChanges } from "../service/stored-settings.ts";
 import { flagsOf } from "./flags.ts";
@@ -87,10 +87,10 @@ async function change(changes: Map<string, string | undefined>, json: boolean): 
       `this host has joined. On an admin, run weave host rename ${running.router.id} ${wish}`,
     );
   if (running !== undefined) await assertRestartable();
-  const isPending = running !== undefined && !(await runsAs(orders));
+  const isPending = running !== undefined && !(await routerRunsAs(orders));
   // A new log level needs no restart, which would destroy the state that the user wants to debug.
   if (isPending && changes.has("log-level")) await applyLogLevel(changes.get("log-level"));
-  const restarted = isPending && !(await runsAs(orders));
+  const restarted = isPending && !(await routerRunsAs(orders));
   const advice = serviceRangeAdvice(readSettings(), orders.configuration);
   if (restarted) await restartWith(orders, running.router, json);
   else storeWithProxy(orders.configuration);

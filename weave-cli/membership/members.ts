@@ -16,7 +16,7 @@ import { takeoverWaitText } from "../../api/takeover-wait.ts";
 import type { WeaveError } from "../../base/error.ts";
 import type { Millis } from "../../base/time.ts";
 import { warnOfClocks } from "../doctor/clock.ts";
-import { type Change, printEnforced, type WaitOptions } from "../enforcement.ts";
+import { type EnforcedChange, printEnforced, type WaitOptions } from "../enforcement.ts";
 import { note, type OutputOptions, print } from "../output.ts";
 import { removeEach } from "../remove-each.ts";
 import { duration, table } from "../render.ts";
@@ -34,7 +34,7 @@ export interface InviteOptions extends WaitOptions {
   readonly allowOutdated?: boolean;
 }
 
-const cancellation: Change = { kinds: ["invitations"] };
+const cancellation: EnforcedChange = { kinds: ["invitations"] };
 
 export async function invite(options: InviteOptions): Promise<void> {
   const { json = false } = options;

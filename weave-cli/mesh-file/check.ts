@@ -11,7 +11,7 @@ import { defaultNetworkName, numberOf, prefixLengthMax } from "../../features/ne
 import { portsOverlap, publishedPortsText } from "../../features/publish/ports.ts";
 import { routesPerHostMax } from "../../features/subnet-routes/announcement.ts";
 import { destinationsOverlap } from "../../features/subnet-routes/destinations.ts";
-import { hostIn, identityOf, isOnAdmin, type Mesh, overlapsRange, sameName, wholeName } from "./mesh.ts";
+import { findMember, hostIn, isOnAdmin, type MeshState, overlapsRange, sameName, wholeName } from "./mesh.ts";
 import type { Path, ReadFile } from "./read.ts";
 import type { Host } from "./schema.ts";
 import { unwantedNetworks } from "./shared-steps.ts";
@@ -25,7 +25,7 @@ const isPartOf = (whole: Cidr, part: Cidr) =>
  * @param prune whether the networks that the file lacks will be removed
  * @throws MESH_FILE_INVALID
  */
-export function checkFile(file: ReadFile, mesh: Mesh, prune: boolean): void {
+export function checkFile(file: ReadFile, mesh: MeshState, prune: boolean): void {
   checkNetworks(file, mesh, prune);
   const hosts = Object.entries(file.hosts);
   for (const [at, [name, host]] of hosts.entries()) {
@@ -41,7 +41,7 @@ export function checkFile(file: ReadFile, mesh: Mesh, prune: boolean): void {
   }
 }
 
-function checkNetworks(file: ReadFile, mesh: Mesh, prune: boolean): void {
+function checkNetworks(file: ReadFile, mesh: MeshState, prune: boolean): void {
   const removed = new Set(prune ? unwantedNetworks(file, mesh) : []);
   const staying = mesh.networks.filter((network) => network.name !== defaultNetworkName && !removed.has(network));
   // Compare with existing networks only on an admin. Other hosts create no networks, and may not know yet which
@@ -69,7 +69,7 @@ function checkNetworks(file: ReadFile, mesh: Mesh, prune: boolean): void {
   }
 }
 
-function checkHostNetworks(file: ReadFile, mesh: Mesh, name: string, host: Host): void {
+function checkHostNetworks(file: ReadFile, mesh: MeshState, name: string, host: Host): void {
   const { confinement } = host;
   const granted = Array.isArray(confinement) ? confinement : undefined;
   const uses: readonly (readonly [Path, string])[] = [
@@ -85,14 +85,14 @@ function checkHostNetworks(file: ReadFile, mesh: Mesh, name: string, host: Host)
     if (!exists && isOnAdmin(mesh)) throw refuse(`there is no network ${network}. Add it to networks`);
     if (granted?.includes(network) === false) throw refuse(`needs the network ${network}, which the confinement lacks`);
   }
-  if (granted !== undefined && isOnAdmin(mesh) && identityOf(file, mesh, name).member?.state === "admin")
+  if (granted !== undefined && isOnAdmin(mesh) && findMember(file, mesh, name).member?.state === "admin")
     throw file.errorAt(
       ["hosts", name, "confinement"],
       `cannot confine ${name}: it is an admin. Run weave admin rotate on another host first`,
     );
 }
 
-function checkRoutes(file: ReadFile, mesh: Mesh, name: string, { routes }: Host): void {
+function checkRoutes(file: ReadFile, mesh: MeshState, name: string, { routes }: Host): void {
   if (Object.keys(routes).length > routesPerHostMax)
     throw file.errorAt(["hosts", name, "routes"], `a host has at most ${routesPerHostMax} routes`);
   for (const [destination, { names }] of Object.entries(routes)) {
@@ -111,7 +111,7 @@ function checkRoutes(file: ReadFile, mesh: Mesh, name: string, { routes }: Host)
   }
 }
 
-function checkNames(file: ReadFile, mesh: Mesh, name: string, host: Host): void {
+function checkNames(file: ReadFile, mesh: MeshState, name: string, host: Host): void {
   const seen = new Set<string>();
   for (const [given, addresses] of Object.entries(host.names)) {
     const path = ["hosts", name, "names", given];

@@ -7,23 +7,23 @@ import { policyIdOf } from "../../api/policy-types.ts";
 import type { RequestOf } from "../../api/routes.ts";
 import { escapeControls } from "../../base/printable.ts";
 import { sharedValuesOf } from "../../features/policy/mesh-objects.ts";
-import { type Change, printEnforced, type WaitOptions } from "../enforcement.ts";
+import { type EnforcedChange, printEnforced, type WaitOptions } from "../enforcement.ts";
 import { cliError } from "../error.ts";
 import { note, type OutputOptions, print, printLines } from "../output.ts";
 import { followEffect, predictEffect, printDryRun, withOutdated } from "../plan/effect.ts";
 import { changeLines, type Effect, effectLines, planJson, planLines, type Plan as Shown } from "../plan/plan-text.ts";
-import { type Manifest, readSources, withLocation } from "../policy/manifests.ts";
-import { changesOf, makeEdit, type PolicyEdit, stepsOf } from "../policy/policy-plan.ts";
-import { type Input, inputOf } from "./input.ts";
+import { type ManifestDocument, readSources, withLocation } from "../policy/manifests.ts";
+import { makeEdit, type PolicyEdit, policyChangesOf, policyStepsOf } from "../policy/policy-plan.ts";
+import { type ApplyInput, readApplyInput } from "./input.ts";
 import { type ApplyOptions, applyFile, diffFile, exportMesh, warningsIn } from "./operations.ts";
-import type { Plan, UntrustedHost } from "./plan.ts";
+import type { MeshFilePlan, UntrustedHost } from "./plan.ts";
 import type { ReadFile } from "./read.ts";
 import type { Step } from "./step.ts";
 
 type Options = ApplyOptions & WaitOptions & { readonly file: readonly string[]; readonly dryRun?: boolean };
 
 /** What a plan reports besides its changes and their effect. Manifests have these fields too, for `--json`. */
-type Remarks = Omit<Plan, "steps">;
+type Remarks = Omit<MeshFilePlan, "steps">;
 const noRemarks: Remarks = { waiting: [], untrusted: [], warnings: [] };
 
 export async function apply(options: Options): Promise<void> {
@@ -55,20 +55,20 @@ export async function exportFile({ json = false }: OutputOptions): Promise<void>
   print({ json }, file, () => text);
 }
 
-async function readInput(options: Options): Promise<Input> {
-  return inputOf(options.file, await readSources(options.file), options);
+async function readInput(options: Options): Promise<ApplyInput> {
+  return readApplyInput(options.file, await readSources(options.file), options);
 }
 
 /** Finds the changes, and the steps that would make them. */
-async function preview(client: WeaveClient, input: Input, options: Options) {
+async function preview(client: WeaveClient, input: ApplyInput, options: Options) {
   if ("meshFile" in input) {
     const plan = await diffFile(client, input.meshFile, options);
     return { ...plan, changes: plan.steps };
   }
   return withManifests(client, input.manifests, options, async (edit) => ({
     ...noRemarks,
-    changes: await changesOf(client, edit),
-    steps: stepsOf(edit),
+    changes: await policyChangesOf(client, edit),
+    steps: policyStepsOf(edit),
     outdated: edit.outdated,
   }));
 }
@@ -106,7 +106,7 @@ async function applyMeshFile(client: WeaveClient, file: ReadFile, options: Optio
   );
 }
 
-function applyManifests(client: WeaveClient, manifests: readonly Manifest[], options: Options): Promise<void> {
+function applyManifests(client: WeaveClient, manifests: readonly ManifestDocument[], options: Options): Promise<void> {
   const { allowOutdated = false } = options;
   return withManifests(client, manifests, options, (edit) =>
     makeEdit(client, edit, options, async () => {
@@ -123,7 +123,7 @@ function applyManifests(client: WeaveClient, manifests: readonly Manifest[], opt
  */
 async function withManifests<Result>(
   client: WeaveClient,
-  manifests: readonly Manifest[],
+  manifests: readonly ManifestDocument[],
   { json = false, allowOutdated = false }: Options,
   use: (edit: PolicyEdit) => Promise<Result>,
 ): Promise<Result> {
@@ -155,7 +155,7 @@ function idleLines({ applied }: PolicyAppliedView): readonly string[] {
 }
 
 /** All restrictions are awaited. A host that the plan has confined need only confirm the policies. */
-function changeOf({ steps }: Plan): Change {
+function changeOf({ steps }: MeshFilePlan): EnforcedChange {
   const confinements = steps.filter(
     ({ phase, call }) => phase === "close" && call.route === "POST /v1/members/confine",
   );
@@ -173,7 +173,7 @@ function remarkLines({ waiting, untrusted }: Remarks): readonly string[] {
   return [...untrusted.flatMap(untrustedText), ...waits].map((line) => escapeControls(line));
 }
 
-function noteWarnings({ warnings }: Pick<Plan, "warnings">, options: Options): void {
+function noteWarnings({ warnings }: Pick<MeshFilePlan, "warnings">, options: Options): void {
   if (!options.json) for (const warning of warnings) note(escapeControls(`weave: warning: ${warning}`));
 }
 

@@ -3,7 +3,7 @@ import type { HostSettings } from "../../api/mesh-file.ts";
 import { usableNetworks } from "../../api/network-limit.ts";
 import { call } from "../plan/call.ts";
 import { type HostPlanning, stepsFor } from "./host-steps.ts";
-import { identityOf, memberWith, sameName } from "./mesh.ts";
+import { findMember, memberWith, sameName } from "./mesh.ts";
 import type { Step, Wait } from "./step.ts";
 
 export function discoverySteps(planning: HostPlanning, { discovery }: HostSettings): readonly (Step | Wait)[] {
@@ -38,7 +38,7 @@ function approvalSteps(planning: HostPlanning, network: string, approved: readon
   const settingOf = (other: string) => `approval of ${other} for discovery on ${network}`;
   const named = [...new Set(host.discovery[network]?.approve)]
     .filter((other) => !sameName(other, name))
-    .map((other) => ({ other, identity: identityOf(file, mesh, other) }));
+    .map((other) => ({ other, identity: findMember(file, mesh, other) }));
   const revoked = approved
     .filter((key) => !named.some(({ identity }) => identity.member?.key === key))
     .map((key) => {

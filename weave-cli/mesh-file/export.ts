@@ -18,7 +18,7 @@ import { grantText, includes, isInEffect } from "./grant-steps.ts";
 import {
   activeMembers,
   lacksApproval,
-  type Mesh,
+  type MeshState,
   memberWith,
   namesTrustedBy,
   overlapsRange,
@@ -44,7 +44,7 @@ const inlineLengthMax = 90;
 const blockKeys: ReadonlySet<unknown> = new Set(["expose", "routes", "publish", "discovery", "egress"]);
 
 /** @throws EXPORT_INCOMPLETE, PEER_AMBIGUOUS */
-export function exportOf(mesh: Mesh): Exported {
+export function buildExport(mesh: MeshState): Exported {
   const members = activeMembers(mesh).toSorted((a, b) => (a.name < b.name ? -1 : 1));
   const settingsOf = ({ key }: MemberView) => (key === mesh.self ? mesh.own : mesh.others.get(key));
   const silent = members.flatMap((member) => (settingsOf(member) ? [] : member.name)).join(", ");
@@ -92,7 +92,7 @@ export function exportOf(mesh: Mesh): Exported {
  * removed is included, because `--prune` would otherwise delete it.
  * @throws EXPORT_INCOMPLETE
  */
-function networksOf(mesh: Mesh, named: ReadonlySet<string>): object {
+function networksOf(mesh: MeshState, named: ReadonlySet<string>): object {
   const problem = mesh.allowlists.find((list) => list.problem !== null)?.problem;
   if (problem) throw cliError("EXPORT_INCOMPLETE", `cannot export the mesh: ${problem}`);
   const lists = new Map(mesh.allowlists.map(({ network, entries }) => [network, entries]));
@@ -112,7 +112,7 @@ function networksOf(mesh: Mesh, named: ReadonlySet<string>): object {
  * Validates the exported file, because a host may have reported values that no router would store.
  * @throws EXPORT_INCOMPLETE
  */
-function assertValid(text: string, mesh: Mesh): void {
+function assertValid(text: string, mesh: MeshState): void {
   try {
     checkFile(readMeshFile("the export", text), mesh, false);
   } catch (error) {
@@ -130,11 +130,11 @@ class HostExport {
   /** The names of the networks and hosts that the entry refers to. */
   readonly networks: string[] = [];
   readonly targets: string[] = [];
-  readonly #mesh: Mesh;
+  readonly #mesh: MeshState;
   readonly #grants: readonly GrantView[];
   readonly #usedGrants = new Set<GrantView>();
 
-  constructor(mesh: Mesh, member: MemberView, claimed: HostSettings) {
+  constructor(mesh: MeshState, member: MemberView, claimed: HostSettings) {
     this.member = member;
     this.#mesh = mesh;
     this.#grants = mesh.grants.filter((grant) => grant.host === member.key && isInEffect(grant, mesh));
@@ -276,7 +276,7 @@ class HostExport {
   }
 }
 
-function manifestOf({ id, content }: Mesh["policies"][number]): object {
+function manifestOf({ id, content }: MeshState["policies"][number]): object {
   const [kind, name, second] = id.split("/");
   if (kind === "policy")
     return {

@@ -8,7 +8,7 @@ import { defaultNetworkName } from "../../features/networks/network.ts";
 import { coversService, publishedPortId, publishedPortsText } from "../../features/publish/ports.ts";
 import { type Call, call } from "../plan/call.ts";
 import { type HostPlanning, stepsFor } from "./host-steps.ts";
-import { type Mesh, overlapsRange, sameName, serviceIn, serviceOf, shortName, wholeName } from "./mesh.ts";
+import { type MeshState, overlapsRange, sameName, serviceIn, serviceOf, shortName, wholeName } from "./mesh.ts";
 import type { Path } from "./read.ts";
 import { lacking, otherAdmin, type Step, type Wait } from "./step.ts";
 
@@ -134,7 +134,7 @@ function approvalSteps(planning: HostPlanning): readonly (Step | Wait)[] {
  * Whether an approval has any effect. The approval of a published port has no effect if the port's network was removed,
  * and the router cannot withdraw that approval until the network exists again.
  */
-export function isInEffect({ kind, id }: Grant, mesh: Mesh): boolean {
+export function isInEffect({ kind, id }: Grant, mesh: MeshState): boolean {
   return kind !== "publish" || mesh.networks.some(({ name }) => name === serviceIn(id)?.network);
 }
 
@@ -147,10 +147,10 @@ export function includes(whole: Omit<Grant, "names">, part: Omit<Grant, "names">
   return outer && inner ? coversService(outer, inner) : whole.id === part.id;
 }
 
-const nameText = ({ name, address }: Grant["names"][number], mesh: Mesh) => `${shortName(name, mesh)}=${address}`;
-const namesText = ({ names }: Grant, mesh: Mesh) => names.map((entry) => nameText(entry, mesh));
+const nameText = ({ name, address }: Grant["names"][number], mesh: MeshState) => `${shortName(name, mesh)}=${address}`;
+const namesText = ({ names }: Grant, mesh: MeshState) => names.map((entry) => nameText(entry, mesh));
 
-export function grantText(grant: Grant, mesh: Mesh): string {
+export function grantText(grant: Grant, mesh: MeshState): string {
   switch (grant.kind) {
     case "route": {
       const danger = overlapsRange(grant.id, mesh) ? " (the host can then send as every container in it)" : "";

@@ -7,7 +7,7 @@ import { exposedOwner, externOwner } from "../../features/containers/owners.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";
 import { mappingText, portsOverlap, publishedPortsText, readPorts } from "../../features/publish/ports.ts";
 import { type Call, call } from "../plan/call.ts";
-import { identityOf, memberWith, overlapsRange, sameName, serviceOf, shortName, wholeName } from "./mesh.ts";
+import { findMember, memberWith, overlapsRange, sameName, serviceOf, shortName, wholeName } from "./mesh.ts";
 import type { Path } from "./read.ts";
 import type { Host, Port } from "./schema.ts";
 import { lacking, type Planning, type Step, type Wait } from "./step.ts";
@@ -227,7 +227,7 @@ function targetOf(planning: HostPlanning, { host }: Port, setting: string): { ke
   const { file, mesh, name, member } = planning;
   if (host === undefined) return { key: null };
   if (sameName(host, name)) return { key: member.key };
-  const identity = identityOf(file, mesh, host);
+  const identity = findMember(file, mesh, host);
   if (identity.member === undefined)
     return { wait: { waitsFor: host, text: `${name}: ${setting} waits until ${identity.reason}` } };
   if (identity.isTrusted) return { key: identity.member.key };

@@ -6,7 +6,7 @@ import { Command } from "commander";
 import { expect, onTestFinished, test } from "vitest";
 import { addCommands } from "../commands/mesh-file.ts";
 import { readSources } from "../policy/manifests.ts";
-import { inputOf } from "./input.ts";
+import { readApplyInput } from "./input.ts";
 import type { ApplyOptions } from "./operations.ts";
 
 const mesh = "version: 1\nhosts: { vps: {} }";
@@ -14,7 +14,7 @@ const manifest = "apiVersion: v1\nkind: Namespace\nmetadata: { name: shop }";
 
 function read(texts: readonly string[], options: ApplyOptions = {}) {
   const sources = texts.map((text, at) => ({ file: `f${at + 1}`, text }));
-  return inputOf(["-"], sources, options);
+  return readApplyInput(["-"], sources, options);
 }
 
 test("the content decides between a mesh file and manifests, and empty files do not count", () => {

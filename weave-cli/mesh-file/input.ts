@@ -2,11 +2,11 @@
 
 import { isMap, isScalar, parseAllDocuments } from "yaml";
 import { cliError } from "../error.ts";
-import { asKubectl, type Manifest, manifestsIn, type Source } from "../policy/manifests.ts";
+import { asKubectl, type ManifestDocument, type ManifestSource, manifestsIn } from "../policy/manifests.ts";
 import type { ApplyOptions } from "./operations.ts";
 import { type ReadFile, readMeshFile, refuseNewerVersion } from "./read.ts";
 
-export type Input = { readonly meshFile: ReadFile } | { readonly manifests: readonly Manifest[] };
+export type ApplyInput = { readonly meshFile: ReadFile } | { readonly manifests: readonly ManifestDocument[] };
 
 type Kind = "mesh file" | "manifest" | "unknown";
 
@@ -18,7 +18,11 @@ const meshFileKeys = ["version", "networks", "hosts", "policies"];
  * @param paths the paths from which the sources were read, for messages
  * @throws INPUT_INVALID, MESH_FILE_INVALID, POLICY_INVALID
  */
-export function inputOf(paths: readonly string[], sources: readonly Source[], options: ApplyOptions): Input {
+export function readApplyInput(
+  paths: readonly string[],
+  sources: readonly ManifestSource[],
+  options: ApplyOptions,
+): ApplyInput {
   const files = sources
     .map((source) => ({ ...source, kinds: kindsIn(source) }))
     .filter(({ kinds }) => kinds.length > 0);
@@ -50,7 +54,7 @@ export function inputOf(paths: readonly string[], sources: readonly Source[], op
 }
 
 /** Returns the kind of each YAML document that is not empty. Syntax errors are left to the reader of that kind. */
-function kindsIn({ file, text }: Source): readonly Kind[] {
+function kindsIn({ file, text }: ManifestSource): readonly Kind[] {
   return parseAllDocuments(text, asKubectl).flatMap((document): Kind | readonly [] => {
     // A newer mesh file may have any fields, even those of a manifest.
     refuseNewerVersion(file, text, document);

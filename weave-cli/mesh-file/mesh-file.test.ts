@@ -7,9 +7,9 @@ import type { MemberView } from "../../api/members.ts";
 import type { HostSettings } from "../../api/mesh-file.ts";
 import { changeLines } from "../plan/plan-text.ts";
 import { checkFile } from "./check.ts";
-import { exportOf } from "./export.ts";
+import { buildExport } from "./export.ts";
 import { jsonSchemaText } from "./generate-schema.ts";
-import type { Mesh } from "./mesh.ts";
+import type { MeshState } from "./mesh.ts";
 import { planOf } from "./plan.ts";
 import { readMeshFile } from "./read.ts";
 
@@ -38,7 +38,7 @@ const network = (name: string, subnet: string, ofRuntime = false) => ({
   users: [],
   ofRuntime,
 });
-const mesh: Mesh = {
+const mesh: MeshState = {
   self: home,
   range: "10.32.0.0/13",
   domain: "weave.internal",
@@ -60,7 +60,7 @@ const mesh: Mesh = {
 /** Adds the version if it is missing. It goes last, so that the lines of `text` keep their numbers. */
 const versioned = (text: string) => (text === "" || /^version:/m.test(text) ? text : `${text}\nversion: 1`);
 
-function plan(text: string, changes: Partial<Mesh> = {}, prune = false, trust: readonly string[] = []) {
+function plan(text: string, changes: Partial<MeshState> = {}, prune = false, trust: readonly string[] = []) {
   const planning = { file: readMeshFile("f", versioned(text)), mesh: { ...mesh, ...changes }, prune };
   checkFile(planning.file, planning.mesh, prune);
   const planned = planOf(planning, trust);
@@ -140,7 +140,7 @@ describe("the version", () => {
   );
 
   test("is the first field of an export", () => {
-    expect(exportOf({ ...mesh, others: new Map([[vps, nothing]]) }).text).toMatch(/^#.*\nversion: 1\n/);
+    expect(buildExport({ ...mesh, others: new Map([[vps, nothing]]) }).text).toMatch(/^#.*\nversion: 1\n/);
   });
 });
 
@@ -210,8 +210,8 @@ describe("a grant", () => {
       by: home,
     }));
     const present = { ...mesh, policies, others: new Map([[vps, nothing]]) };
-    expect(exportOf(present).text).not.toContain(vps);
-    expect(exportOf({ ...present, trusted: [{ key: vps, name: "vps", implied: true }] }).text).toContain(vps);
+    expect(buildExport(present).text).not.toContain(vps);
+    expect(buildExport({ ...present, trusted: [{ key: vps, name: "vps", implied: true }] }).text).toContain(vps);
   });
 });
 
@@ -239,7 +239,7 @@ describe("discovery", () => {
       `remove ${approval}`,
       `add ${approval}, which lets this confined host configure the proxy`,
     ]);
-    const { text, leftOut } = exportOf({ ...mesh, ...serving(gone), others: new Map([[vps, nothing]]) });
+    const { text, leftOut } = buildExport({ ...mesh, ...serving(gone), others: new Map([[vps, nothing]]) });
     expect([parse(text).hosts.home.discovery, leftOut]).toEqual([{ weave: {} }, [expect.stringContaining("removed")]]);
   });
 
@@ -252,7 +252,7 @@ describe("discovery", () => {
   test("is exported as it is, even for a network that does not exist yet", () => {
     const own = { ...nothing, discovery: [...serving(vps).own.discovery, { network: "later", approved: [] }] };
     const present = { own, others: new Map([[vps, nothing]]) };
-    const { text } = exportOf({ ...mesh, ...present });
+    const { text } = buildExport({ ...mesh, ...present });
     expect(parse(text).hosts.home.discovery).toEqual({ later: {}, weave: { approve: ["vps"] } });
     expect(plan(text, present, true)).toMatchObject({ steps: [], waiting: [] });
   });
@@ -298,7 +298,7 @@ test("a host's answer puts no grant into an export", () => {
     ],
   };
   const others = new Map([[vps, claimed]]);
-  const { text, leftOut } = exportOf({ ...mesh, others });
+  const { text, leftOut } = buildExport({ ...mesh, others });
   expect(leftOut).toHaveLength(7);
   expect(plan(text, { others })).toMatchObject({ steps: [], untrusted: [] });
 });
@@ -335,7 +335,7 @@ describe("a network's allowlist", () => {
   test("is written again after concurrent edits, and is not exported until then", () => {
     const disputed = { allowlists: [listOf("shared", ["a.example"], "admins differ")] };
     expect(plan(file("[a.example]"), disputed).lines).toEqual(["change allowlist of the network shared"]);
-    expect(() => exportOf({ ...mesh, ...disputed, others: new Map([[vps, nothing]]) })).toThrow("admins differ");
+    expect(() => buildExport({ ...mesh, ...disputed, others: new Map([[vps, nothing]]) })).toThrow("admins differ");
   });
 
   test("is deleted only by --prune, and not while the removal of its network waits", () => {
@@ -355,7 +355,7 @@ describe("a network's allowlist", () => {
 
   test("survives an export and --prune, even if it is empty or its network is a runtime's or gone", () => {
     const allowlists = [listOf("shared", []), listOf("shop_back", ["*.example", "[::1]:22"]), listOf("gone", [])];
-    const { text } = exportOf({ ...mesh, allowlists, others: new Map([[vps, nothing]]) });
+    const { text } = buildExport({ ...mesh, allowlists, others: new Map([[vps, nothing]]) });
     expect(plan(text, { allowlists }, true).lines).toEqual(["add network gone"]);
   });
 });

@@ -14,7 +14,7 @@ import { destinationsOverlap } from "../../features/subnet-routes/destinations.t
 import type { ReadFile } from "./read.ts";
 import type { Host, Port } from "./schema.ts";
 
-export interface Mesh extends SettingsView {
+export interface MeshState extends SettingsView {
   /** All hosts of the mesh, including those that were ejected. */
   readonly members: readonly MemberView[];
   /**
@@ -25,16 +25,16 @@ export interface Mesh extends SettingsView {
 }
 
 export const sameName = (a: string, b: string) => a.toLowerCase() === b.toLowerCase();
-export const activeMembers = (mesh: Mesh) => mesh.members.filter(({ state }) => state !== "ejected");
-export const memberWith = (mesh: Mesh, key: string | null) => mesh.members.find((member) => member.key === key);
-export const isOnAdmin = (mesh: Mesh) => memberWith(mesh, mesh.self)?.state === "admin";
+export const activeMembers = (mesh: MeshState) => mesh.members.filter(({ state }) => state !== "ejected");
+export const memberWith = (mesh: MeshState, key: string | null) => mesh.members.find((member) => member.key === key);
+export const isOnAdmin = (mesh: MeshState) => memberWith(mesh, mesh.self)?.state === "admin";
 
 /** Finds a host's entry in the mesh file. Host names are compared case-insensitively. */
 export function hostIn(file: ReadFile, name: string): readonly [name: string, host: Host] | undefined {
   return Object.entries(file.hosts).find(([given]) => sameName(given, name));
 }
 
-export type Identity =
+export type MemberMatch =
   | { readonly member: MemberView; readonly isTrusted: boolean }
   /** `reason` completes the sentence "waits until ...". */
   | { readonly member: undefined; readonly reason: string };
@@ -44,7 +44,7 @@ export type Identity =
  * proves nothing. A member counts as trusted if the file has its key, if `--trust` has stored its key, or if it is an
  * admin, which only the recovery phrase can make it.
  */
-export function identityOf(file: ReadFile, mesh: Mesh, name: string): Identity {
+export function findMember(file: ReadFile, mesh: MeshState, name: string): MemberMatch {
   const key = hostIn(file, name)?.[1].key;
   const withKey = activeMembers(mesh).find((member) => member.key === key);
   if (withKey !== undefined && sameName(withKey.name, name)) return { member: withKey, isTrusted: true };
@@ -61,12 +61,12 @@ export function identityOf(file: ReadFile, mesh: Mesh, name: string): Identity {
 }
 
 /** Whether `weave apply --trust` has stored the member's key with its present name. */
-export function hasTrustedKey(mesh: Mesh, { key, name }: MemberView): boolean {
+export function hasTrustedKey(mesh: MeshState, { key, name }: MemberView): boolean {
   return mesh.trusted.some((entry) => entry.key === key && sameName(entry.name, name) && !entry.implied);
 }
 
 /** Whether the member needs an approval before policies give access to its name. */
-export function lacksApproval(mesh: Mesh, { key, name, state, cluster }: MemberView): boolean {
+export function lacksApproval(mesh: MeshState, { key, name, state, cluster }: MemberView): boolean {
   const isTrusted = mesh.trusted.some((entry) => entry.key === key && sameName(entry.name, name));
   return !isTrusted && state !== "admin" && cluster === null;
 }
@@ -82,12 +82,12 @@ export function namesTrustedBy({ id, content }: { readonly id: string; readonly 
  * Qualifies a DNS name: `printer` becomes `printer.weave.internal`. A name outside the mesh's domain stays as it is.
  * @throws NAME_INVALID
  */
-export function wholeName(text: string, { domain }: Mesh): string {
+export function wholeName(text: string, { domain }: MeshState): string {
   return outsideName(text, domain) ?? checkedName(text, domain);
 }
 
 /** The shortest text for which `wholeName` returns this name. */
-export function shortName(whole: string, { domain }: Mesh): string {
+export function shortName(whole: string, { domain }: MeshState): string {
   const short = whole.endsWith(`.${domain}`) ? whole.slice(0, -domain.length - 1) : whole;
   return short.replace(/^\*\./, "").includes(".") ? whole : short;
 }
@@ -96,14 +96,14 @@ export function shortName(whole: string, { domain }: Mesh): string {
  * Whether a route's destination overlaps the mesh's range. The host does not announce such a route. Its entry stands
  * only for an admin's approval that the host's containers may act as routers for that subnet.
  */
-export function overlapsRange(destination: string, mesh: Mesh): boolean {
+export function overlapsRange(destination: string, mesh: MeshState): boolean {
   const network = parseCidr(destination);
   const range = parseCidr(mesh.range);
   return network !== undefined && range !== undefined && destinationsOverlap(network, range);
 }
 
 /** Returns the container, network and ports to which a published port leads, with the name as the router stores it. */
-export function serviceOf({ container, network, ports }: Port, { domain }: Mesh): PublishedService {
+export function serviceOf({ container, network, ports }: Port, { domain }: MeshState): PublishedService {
   return { network, name: nameFor(container, domain).slice(0, -domain.length - 1), ports: ports.ports };
 }
 

@@ -15,9 +15,9 @@ import { levelOfTerms, noTerms } from "../../mesh/members/terms.ts";
 import { cliError } from "../error.ts";
 import type { Call } from "../plan/call.ts";
 import { checkFile } from "./check.ts";
-import { type Exported, exportOf } from "./export.ts";
-import { isOnAdmin, type Mesh } from "./mesh.ts";
-import { type Plan, planOf } from "./plan.ts";
+import { buildExport, type Exported } from "./export.ts";
+import { isOnAdmin, type MeshState } from "./mesh.ts";
+import { type MeshFilePlan, planOf } from "./plan.ts";
 import type { ReadFile } from "./read.ts";
 import type { Step } from "./step.ts";
 
@@ -37,7 +37,7 @@ export interface ApplyOptions {
 const roundsMax = 4;
 
 /** @throws MESH_FILE_REFUSED, NOT_A_MEMBER */
-async function readMesh(client: Client, others?: Mesh["others"]): Promise<Mesh> {
+async function readMesh(client: Client, others?: MeshState["others"]): Promise<MeshState> {
   const settings = await client.call("GET /v1/settings");
   const { admission, members } = await client.call("GET /v1/members");
   if (admission !== "invitation")
@@ -61,7 +61,7 @@ export async function diffFile(
   client: Client,
   file: ReadFile,
   { prune = false, trust = [], allowOutdated = false }: ApplyOptions,
-): Promise<Plan & { readonly outdated: readonly string[] }> {
+): Promise<MeshFilePlan & { readonly outdated: readonly string[] }> {
   const mesh = await readMesh(client);
   checkFile(file, mesh, prune);
   const plan = planOf({ file, mesh, prune }, trust);
@@ -81,7 +81,7 @@ export async function applyFile(
   { prune = false, trust = [], allowOutdated = false }: ApplyOptions,
   done: (step: Step) => void = () => {},
   begin: (steps: readonly Step[], outdated: readonly string[]) => Promise<void> = async () => {},
-): Promise<Plan> {
+): Promise<MeshFilePlan> {
   let mesh = await readMesh(client);
   checkFile(file, mesh, prune);
   let plan = planOf({ file, mesh, prune }, trust);
@@ -109,7 +109,7 @@ export async function applyFile(
 }
 
 /** Returns the feature levels of the policies and confinements that the plan writes. */
-function needsOf({ policies }: ReadFile, { steps }: Plan): readonly PendingRecord[] {
+function needsOf({ policies }: ReadFile, { steps }: MeshFilePlan): readonly PendingRecord[] {
   const written = new Set(steps.flatMap(({ phase, path }) => (phase === "add-policy" ? path.slice(1) : [])));
   const confinements = steps.flatMap(({ host, call }) => {
     if (call.route !== "POST /v1/members/confine") return [];
@@ -149,10 +149,10 @@ export function warningsIn(answer: unknown): readonly string[] {
   return [...warnings, ...idle.map((id) => `the policy ${id} selects no container yet, so it restricts nothing`)];
 }
 
-/** @throws NOT_AN_ADMIN, and the errors of `readMesh` and `exportOf` */
+/** @throws NOT_AN_ADMIN, and the errors of `readMesh` and `buildExport` */
 export async function exportMesh(client: Client): Promise<Exported> {
   const mesh = await readMesh(client);
-  if (isOnAdmin(mesh)) return exportOf(mesh);
+  if (isOnAdmin(mesh)) return buildExport(mesh);
   const admins = mesh.members.flatMap(({ name, state }) => (state === "admin" ? name : []));
   throw apiError("NOT_AN_ADMIN", `only an admin can export the mesh. Run the command on ${admins.join(" or ")}`);
 }

@@ -13,9 +13,9 @@ import { grantSteps } from "./grant-steps.ts";
 import { type HostPlanning, hostSteps } from "./host-steps.ts";
 import {
   activeMembers,
+  findMember,
   hasTrustedKey,
   hostIn,
-  identityOf,
   isOnAdmin,
   lacksApproval,
   memberWith,
@@ -33,7 +33,7 @@ export interface UntrustedHost {
   readonly withheld: readonly string[];
 }
 
-export interface Plan {
+export interface MeshFilePlan {
   readonly steps: readonly Step[];
   readonly waiting: readonly Wait[];
   readonly untrusted: readonly UntrustedHost[];
@@ -45,7 +45,7 @@ export interface Plan {
  * @param trust the names or public keys from `--trust`
  * @throws HOST_NOT_TRUSTED if an item of `trust` is not a member that the file names
  */
-export function planOf(given: Planning, trust: readonly string[]): Plan {
+export function planOf(given: Planning, trust: readonly string[]): MeshFilePlan {
   const requested = trustSteps(given, [...trust, ...keysToStore(given)]);
   const additions = [...new Map(requested.map((addition) => [addition.trusted.key, addition])).values()];
   const trusted = [...given.mesh.trusted, ...additions.map(({ trusted }) => trusted)];
@@ -70,7 +70,7 @@ function trustSteps({ file, mesh }: Planning, trust: readonly string[]) {
     const name = activeMembers(mesh).find(({ key }) => key === text)?.name ?? text;
     if (name === text && /^[0-9a-f]{64}$/.test(text)) throw refuse("no member has this key");
     if (!named.some((namedHost) => sameName(namedHost, name))) throw refuse(`the file does not name a host ${name}`);
-    const identity = identityOf(file, mesh, name);
+    const identity = findMember(file, mesh, name);
     if (identity.member === undefined) throw refuse(`wait until ${identity.reason}`);
     if (name !== text && identity.member.key !== text) throw refuse(`the file has another key for ${name}`);
     // Store the key even for an admin, or a host whose key is in the file. The host may stop being an admin,
@@ -125,7 +125,7 @@ function adminsPart(planning: Planning) {
   const items: (Step | Wait)[] = [...networkSteps(planning), ...allowlistSteps(planning), ...policySteps(planning)];
   const withheldByName = new Map<string, readonly Step[]>();
   for (const [name, host] of Object.entries(file.hosts)) {
-    const identity = identityOf(file, mesh, name);
+    const identity = findMember(file, mesh, name);
     if (identity.member === undefined) {
       items.push({ waitsFor: name, text: `${name}: its part waits until ${identity.reason}` });
       continue;
@@ -143,7 +143,7 @@ function adminsPart(planning: Planning) {
   }
   const namesByPolicy = file.policies.map(namesTrustedBy);
   const untrusted = namedHosts(file).flatMap((name): readonly UntrustedHost[] => {
-    const identity = identityOf(file, mesh, name);
+    const identity = findMember(file, mesh, name);
     if (identity.member === undefined || identity.isTrusted) return [];
     const withheld = (withheldByName.get(name) ?? []).map(({ setting }) => setting);
     if (lacksApproval(mesh, identity.member))
@@ -184,13 +184,13 @@ function warningsOf(planning: Planning): readonly string[] {
       ? []
       : [`the file has no host ${memberWith(mesh, mesh.self)?.name}, so nothing in it is for this host`];
   const outdated = Object.entries(file.hosts).flatMap(([name, { key }]) => {
-    const identity = identityOf(file, mesh, name);
+    const identity = findMember(file, mesh, name);
     if (key === undefined || identity.member === undefined || identity.member.key === key || !identity.isTrusted)
       return [];
     return `${file.placeOf(["hosts", name, "key"])}: ${name} has a new key. Write it there: ${identity.member.key}`;
   });
   const unconfined = Object.entries(file.hosts).flatMap(([name, { confinement }]) => {
-    const identity = identityOf(file, mesh, name);
+    const identity = findMember(file, mesh, name);
     if (!Array.isArray(confinement) || identity.member !== undefined) return [];
     return `${file.placeOf(["hosts", name, "confinement"])}: this confinement has no effect until ${identity.reason} and you apply the file again`;
   });
@@ -207,7 +207,7 @@ function namedHosts(file: ReadFile): readonly string[] {
 function keysToStore({ file, mesh }: Planning): readonly string[] {
   if (!isOnAdmin(mesh)) return [];
   return file.policies.flatMap(namesTrustedBy).flatMap((name) => {
-    const identity = identityOf(file, mesh, name);
+    const identity = findMember(file, mesh, name);
     return identity.member && identity.isTrusted && lacksApproval(mesh, identity.member) ? identity.member.key : [];
   });
 }

@@ -8,14 +8,14 @@ import { abridged } from "../../base/lists.ts";
 import { defaultNetworkName } from "../../features/networks/network.ts";
 import { type Call, call } from "../plan/call.ts";
 import { fieldChanges, policyChange } from "../plan/changes.ts";
-import { activeMembers, type Mesh } from "./mesh.ts";
+import { activeMembers, type MeshState } from "./mesh.ts";
 import type { ReadFile } from "./read.ts";
 import { otherAdmin, type Planning, type Step, type Wait } from "./step.ts";
 
 const hostsNamedMax = 5;
 
 /** The networks that `--prune` removes. A network stays if a host's entry names it. */
-export function unwantedNetworks(file: ReadFile, mesh: Mesh): SettingsView["networks"] {
+export function unwantedNetworks(file: ReadFile, mesh: MeshState): SettingsView["networks"] {
   const named = Object.values(file.hosts).flatMap(({ confinement, expose, publish }) => [
     ...(Array.isArray(confinement) ? confinement : []),
     ...Object.keys(expose),
@@ -26,7 +26,7 @@ export function unwantedNetworks(file: ReadFile, mesh: Mesh): SettingsView["netw
 }
 
 /** Returns the names of the hosts that use a network or are confined to it, and so keep it from being removed. */
-export function holdersOf({ name, users }: SettingsView["networks"][number], mesh: Mesh): readonly string[] {
+export function holdersOf({ name, users }: SettingsView["networks"][number], mesh: MeshState): readonly string[] {
   const confined = activeMembers(mesh).filter(({ networks }) => networks?.some((granted) => granted.name === name));
   return [...new Set([...users, ...confined.map((member) => member.name)])];
 }

@@ -5,7 +5,7 @@
 
 import type { Call } from "../plan/call.ts";
 import type { Change } from "../plan/changes.ts";
-import { type Mesh, memberWith } from "./mesh.ts";
+import { type MeshState, memberWith } from "./mesh.ts";
 import type { Path, ReadFile } from "./read.ts";
 
 /**
@@ -34,14 +34,14 @@ export interface Wait {
 
 export interface Planning {
   readonly file: ReadFile;
-  readonly mesh: Mesh;
+  readonly mesh: MeshState;
   readonly prune: boolean;
 }
 
 export const isStep = (item: Step | Wait): item is Step => "call" in item;
 
 /** The name of the admin with the key `by`, unless that is this host. */
-export function otherAdmin(mesh: Mesh, by: string | null | undefined): string | undefined {
+export function otherAdmin(mesh: MeshState, by: string | null | undefined): string | undefined {
   return by === mesh.self ? undefined : memberWith(mesh, by ?? null)?.name;
 }
 

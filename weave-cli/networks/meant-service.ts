@@ -36,8 +36,8 @@ export async function meantService(
       [name, dnsName, `${name}.${network.toLowerCase()}`].includes(wanted),
   );
   if (named.length === 0) return undefined;
-  const question = { name: text, networks: source.networks ?? [], from: await source.address() };
-  const { addresses } = await client.call("POST /v1/names/lookup", question);
+  const query = { name: text, networks: source.networks ?? [], from: await source.address() };
+  const { addresses } = await client.call("POST /v1/names/lookup", query);
   const isFound = ({ replicas }: ServiceView) =>
     replicas.some((replica) => replica.addresses.some((address) => addresses.includes(address)));
   const service = addresses.length === 0 ? named[0] : named.find(isFound);

@@ -70,21 +70,22 @@ export const carrierNames = { route: "route", ipip: "IPIP", vxlan: "VXLAN" } as 
  * @example "2 of 3 hosts directly, 1 by VXLAN; not h4: this host does not trust the underlay of 10.1.0.4"
  */
 export function directRoutesText({ peers }: DatapathView): string | undefined {
-  const ways = peers.flatMap(({ id, name, candidates }) => {
-    const way = candidates.find(({ path }) => path === "fast");
+  const fastPaths = peers.flatMap(({ id, name, candidates }) => {
+    const fastPath = candidates.find(({ path }) => path === "fast");
     // Skip idle hosts. Without traffic the routers have not negotiated a path yet, which is not a problem.
-    return way === undefined || way.state === "idle" ? [] : [{ host: hostLabel({ id, name }), ...way }];
+    return fastPath === undefined || fastPath.state === "idle" ? [] : [{ host: hostLabel({ id, name }), ...fastPath }];
   });
-  if (ways.length === 0) return undefined;
-  const leftOut = ways.filter(({ state }) => state !== "in-use");
+  if (fastPaths.length === 0) return undefined;
+  const leftOut = fastPaths.filter(({ state }) => state !== "in-use");
   const reasons = leftOut.slice(0, hostsShown).map(({ host, why }) => `not ${host}: ${why}`);
   const more = leftOut.length - hostsShown;
   if (more > 0) reasons.push(`nor ${more} more, see weave status datapath`);
   const tunnelled = (["ipip", "vxlan"] as const).flatMap((tunnel) => {
-    const count = ways.filter(({ carrier }) => carrier === tunnel).length;
+    const count = fastPaths.filter(({ carrier }) => carrier === tunnel).length;
     return count === 0 ? [] : [`, ${count} by ${carrierNames[tunnel]}`];
   });
-  return [`${ways.length - leftOut.length} of ${ways.length} hosts directly${tunnelled.join("")}`, ...reasons].join(
-    "; ",
-  );
+  return [
+    `${fastPaths.length - leftOut.length} of ${fastPaths.length} hosts directly${tunnelled.join("")}`,
+    ...reasons,
+  ].join("; ");
 }

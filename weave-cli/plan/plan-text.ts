@@ -2,7 +2,7 @@
 import type { PlannedConnectionView, PlanView } from "../../api/plan.ts";
 import { abridged, abridgedLines } from "../../base/lists.ts";
 import { escapeControls } from "../../base/printable.ts";
-import { gapLines, serviceText, watchedLines } from "../diagnosis/flow-records-text.ts";
+import { gapLines, protocolPortText, watchedLines } from "../diagnosis/flow-records-text.ts";
 import { inline } from "../policy/manifest-text.ts";
 import { duration, plural, table } from "../render.ts";
 import type { Change } from "./changes.ts";
@@ -99,7 +99,7 @@ export function gapsOf({ hosts, unknown, unchecked, outdated = [] }: Effect): re
   const bySentence = Map.groupBy(unknown, ({ sentence }) => sentence);
   const unknownLines = Array.from(bySentence, ([sentence, same]) => {
     const listed = same.map(
-      (connection) => `${clientText(connection)} to ${endText(connection.to)} ${serviceText(connection)}`,
+      (connection) => `${clientText(connection)} to ${endText(connection.to)} ${protocolPortText(connection)}`,
     );
     return `the verdict on ${plural(same.length, "connection")} is unknown, because ${sentence}: ${abridged(listed, 3)}`;
   });
@@ -123,7 +123,7 @@ function rowsOf(connections: readonly PlannedConnectionView[], column: string): 
     .map((connection) => [
       clientText(connection),
       endText(connection.to),
-      serviceText(connection),
+      protocolPortText(connection),
       duration(connection.lastMs),
       `${connection.reason}: ${connection.policies.join(", ") || connection.sentence}`,
     ]);

@@ -9,13 +9,13 @@ import { WeaveError } from "../../base/error.ts";
 import { cliError } from "../error.ts";
 import { lineOf } from "./manifest-line.ts";
 
-export interface Source {
+export interface ManifestSource {
   /** The file's path, or "standard input". */
   readonly file: string;
   readonly text: string;
 }
 
-export interface Manifest {
+export interface ManifestDocument {
   readonly file: string;
   /** The parsed manifest, not yet validated. The router validates it. */
   readonly value: unknown;
@@ -45,11 +45,11 @@ export const asKubectl = {
  * Reads each path, which is a file, a directory of YAML and JSON files, or `-` for standard input.
  * @throws INPUT_INVALID
  */
-export async function readSources(paths: readonly string[]): Promise<readonly Source[]> {
+export async function readSources(paths: readonly string[]): Promise<readonly ManifestSource[]> {
   return (await Promise.all(Array.from(new Set(paths), sourcesAt))).flat();
 }
 
-async function sourcesAt(path: string): Promise<readonly Source[]> {
+async function sourcesAt(path: string): Promise<readonly ManifestSource[]> {
   try {
     if (path === "-") return [{ file: "standard input", text: await textOf(process.stdin) }];
     const isDirectory = statSync(path).isDirectory();
@@ -62,7 +62,7 @@ async function sourcesAt(path: string): Promise<readonly Source[]> {
 }
 
 /** Adds the file and the line to an error about one of the manifests. Returns any other error as it is. */
-export function withLocation(error: unknown, manifests: readonly Manifest[]): unknown {
+export function withLocation(error: unknown, manifests: readonly ManifestDocument[]): unknown {
   const { code, message, facts } = error as WeaveError;
   const manifest = code === "POLICY_INVALID" ? manifests[Number(facts["manifest"])] : undefined;
   if (manifest === undefined) return error;
@@ -73,7 +73,7 @@ export function withLocation(error: unknown, manifests: readonly Manifest[]): un
  * Parses the manifests of a file, including the items of a List as `kubectl get -o yaml` prints it.
  * @throws POLICY_INVALID
  */
-export function manifestsIn(file: string, text: string): readonly Manifest[] {
+export function manifestsIn(file: string, text: string): readonly ManifestDocument[] {
   return parseAllDocuments(text, asKubectl).flatMap((document) => {
     const [error] = [...document.errors, ...document.warnings];
     if (error !== undefined) throw unusable(file, error.message);

@@ -1,11 +1,11 @@
 /** `weave policy explain` for a service: each replica has a verdict of its own. Pure. */
-import { type Verdict, worstVerdict } from "../diagnosis/decision-text.ts";
+import { type DecisionVerdict, worstVerdict } from "../diagnosis/decision-text.ts";
 import { type MeantService, unreadyNotes } from "../networks/meant-service.ts";
 import { plural } from "../render.ts";
 
 /** The answer for one destination. `--json` prints the verdict and the fields of `view`. */
 export interface Explanation {
-  readonly verdict: Verdict;
+  readonly verdict: DecisionVerdict;
   readonly view: object;
   readonly text: string;
 }
@@ -23,7 +23,8 @@ export function serviceExplanation(
   service: MeantService,
   replicas: readonly (Explanation & { readonly name: string })[],
 ): Explanation {
-  const namesOf = (wanted: Verdict) => replicas.filter(({ verdict }) => verdict === wanted).map(({ name }) => name);
+  const namesOf = (wanted: DecisionVerdict) =>
+    replicas.filter(({ verdict }) => verdict === wanted).map(({ name }) => name);
   const allowed = namesOf("allowed").length;
   const share = allowed === replicas.length ? "all" : `${allowed} of`;
   const count =

@@ -3,6 +3,7 @@ import type { DecisionProtocol, DecisionView, PortRangeView } from "../../api/de
 import type { NamedEndsView, NamedEndView } from "../../api/policy.ts";
 import {
   bestRange,
+  type DecisionVerdict,
   isUnrestricted,
   noteLines,
   openRangeLines,
@@ -10,7 +11,6 @@ import {
   policyLines,
   reasonLines,
   translationLines,
-  type Verdict,
 } from "../diagnosis/decision-text.ts";
 import { ownNetworkNotes } from "./policy-text.ts";
 
@@ -69,7 +69,7 @@ export function portsText(ends: NamedEndsView, ranges: readonly PortRangeView[])
   ].join("\n");
 }
 
-function heading({ from, to }: NamedEndsView, verdict: Verdict, service: string): string {
+function heading({ from, to }: NamedEndsView, verdict: DecisionVerdict, service: string): string {
   const place = ({ name, address }: NamedEndView) => (name && address ? `${name} (${address})` : (name ?? address));
   if (verdict === "unknown")
     return `it is unknown whether ${place(from)} is allowed to connect to ${place(to)} ${service}`;

@@ -9,11 +9,11 @@ import { exitStatuses } from "../exit-code.ts";
 import { meantService } from "../networks/meant-service.ts";
 import { isServiceName, resolveOutside, unknownServiceText } from "../networks/service-name.ts";
 import { type OutputOptions, print } from "../output.ts";
-import { parseTarget } from "./policy.ts";
+import { parseExplainTarget } from "./policy.ts";
 import { type Explanation, serviceExplanation } from "./policy-explain-service.ts";
 import { connectionText, portsText } from "./policy-explain-text.ts";
 
-interface Question {
+interface Query {
   /** An address, or the name of a container, pod or host. */
   readonly from: string;
   readonly port: number | undefined;
@@ -29,18 +29,18 @@ const replicasAtOnce = 8;
 export async function explain(
   from: string,
   target: string,
-  { json = false, protocol }: OutputOptions & Partial<Pick<Question, "protocol">>,
+  { json = false, protocol }: OutputOptions & Partial<Pick<Query, "protocol">>,
 ): Promise<void> {
-  const { to: name, port } = parseTarget(target);
+  const { to: name, port } = parseExplainTarget(target);
   if (port !== undefined && (port < 1 || port > 65_535))
     throw invalidField("port", `port must be a whole number from 1 to 65535, not ${port}`);
   if (port !== undefined && protocol === "icmp") throw invalidField("port", `ICMP has no ports. Use ${name} alone`);
   const [to] = isServiceName(name) ? await resolveOutside(name) : [name];
   if (to === undefined) throw apiError("POLICY_POD_NOT_FOUND", unknownServiceText(name), { pod: name });
   const client = new WeaveClient();
-  const question = { from, port, protocol };
+  const query = { from, port, protocol };
   const { verdict, view, text } =
-    (await explainService(client, question, to)) ?? (await explainAddress(client, question, to));
+    (await explainService(client, query, to)) ?? (await explainAddress(client, query, to));
   print({ json }, { verdict, ...view }, () => text);
   if (verdict === "denied") process.exitCode = exitStatuses.failed.status;
   else if (verdict === "unknown") process.exitCode = exitStatuses.undecided.status;
@@ -49,7 +49,7 @@ export async function explain(
 /** @param to an address, or the name of a container, pod or host */
 async function explainAddress(
   client: WeaveClient,
-  { from, port, protocol: given }: Question,
+  { from, port, protocol: given }: Query,
   to: string,
 ): Promise<Explanation & { readonly isBalanced: boolean }> {
   const ends = await client.call("GET /v1/policy/ends", { from, to });
@@ -77,21 +77,21 @@ async function explainAddress(
  * undefined if `to` is not the name or address of a service.
  * @throws POLICY_POD_NOT_FOUND if the service has no running replica
  */
-async function explainService(client: WeaveClient, question: Question, to: string): Promise<Explanation | undefined> {
-  const { from } = question;
+async function explainService(client: WeaveClient, query: Query, to: string): Promise<Explanation | undefined> {
+  const { from } = query;
   const sourceAddress = async () => (await client.call("GET /v1/policy/ends", { from, to: from })).to.address;
   const service = await meantService(client, to, { address: sourceAddress });
   if (service === undefined) return undefined;
   if (service.replicas.length === 0)
     throw apiError("POLICY_POD_NOT_FOUND", `the service ${service.name} has no running replica`, { pod: to });
   // A client that does not translate the service address reaches no replica through it.
-  const byAddress = to === service.address ? await explainAddress(client, question, to) : undefined;
+  const byAddress = to === service.address ? await explainAddress(client, query, to) : undefined;
   if (byAddress?.isBalanced === false) return byAddress;
   const limited = atMost(replicasAtOnce);
   const replicas = service.replicas.map(({ name, addresses }) =>
     limited(async () => {
       const address = addresses.find((own) => familyOf(own) === familyOf(isIp(from) ? from : "")) ?? addresses[0];
-      return { name, ...(await explainAddress(client, question, address ?? "")) };
+      return { name, ...(await explainAddress(client, query, address ?? "")) };
     }),
   );
   return serviceExplanation(from, service, await Promise.all(replicas));

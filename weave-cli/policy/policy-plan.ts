@@ -23,21 +23,21 @@ interface Done {
   readonly notes?: readonly string[];
 }
 
-export async function changesOf(
+export async function policyChangesOf(
   client: WeaveClient,
   { manifests, removed = [] }: PolicyEdit,
 ): Promise<Plan["changes"]> {
   return (await client.call("POST /v1/policy/changes", { manifests, removed })).changes.map(policyChange);
 }
 
-export function stepsOf({ manifests, removed = [] }: PolicyEdit) {
+export function policyStepsOf({ manifests, removed = [] }: PolicyEdit) {
   return [{ setting: "policies", call: call("POST /v1/policy/objects", { manifests, removed }) }];
 }
 
 /** Returns the plan, and changes nothing. @throws POLICY_INVALID */
 export async function planEdit(client: WeaveClient, edit: PolicyEdit): Promise<Plan> {
-  const changes = await changesOf(client, edit);
-  return { changes, connections: withOutdated(await predictEffect(client, stepsOf(edit)), edit.outdated) };
+  const changes = await policyChangesOf(client, edit);
+  return { changes, connections: withOutdated(await predictEffect(client, policyStepsOf(edit)), edit.outdated) };
 }
 
 /**
@@ -51,8 +51,8 @@ export async function makeEdit(
   options: WaitOptions,
   send: () => Promise<Done>,
 ): Promise<void> {
-  const changes = await changesOf(client, edit);
-  const effect = await followEffect(client, stepsOf(edit));
+  const changes = await policyChangesOf(client, edit);
+  const effect = await followEffect(client, policyStepsOf(edit));
   const { fields, notes = [] } = await send();
   const lines = changes.length > 0 ? changes.flatMap(changeLines) : ["Nothing to change."];
   if (!options.json) printLines([...lines, ...notes].join("\n"));

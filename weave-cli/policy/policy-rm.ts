@@ -9,8 +9,8 @@ import { cliError } from "../error.ts";
 import { note } from "../output.ts";
 import { printDryRun } from "../plan/effect.ts";
 import { planJson, planLines } from "../plan/plan-text.ts";
-import { type Manifest, manifestsIn, readSources } from "./manifests.ts";
-import { changesOf, makeEdit, type PolicyEdit, planEdit } from "./policy-plan.ts";
+import { type ManifestDocument, manifestsIn, readSources } from "./manifests.ts";
+import { makeEdit, type PolicyEdit, planEdit, policyChangesOf } from "./policy-plan.ts";
 
 interface Options extends WaitOptions {
   /** The names are those of ClusterNetworkPolicies. */
@@ -79,7 +79,7 @@ async function removalOfFiles(client: WeaveClient, paths: readonly string[]): Pr
       continue;
     }
     const blank = { apiVersion: "v1", kind: "Namespace", metadata: { name: object.namespace } };
-    const [change] = await changesOf(client, { manifests: [blank] });
+    const [change] = await policyChangesOf(client, { manifests: [blank] });
     if (change?.action === "change") manifests.push(blank);
   }
   return { manifests, removed };
@@ -90,7 +90,7 @@ export function objectOf({
   file,
   value,
   lineOf,
-}: Manifest): { readonly policy: PolicyName } | { readonly namespace: string } {
+}: ManifestDocument): { readonly policy: PolicyName } | { readonly namespace: string } {
   const { kind, metadata } = isFields(value) ? value : {};
   const { name, namespace: given } = isFields(metadata) ? metadata : {};
   const namespace = given ?? "default";
@@ -105,7 +105,7 @@ export function objectOf({
 }
 
 async function isStored(client: WeaveClient, policy: PolicyName): Promise<boolean> {
-  return (await changesOf(client, { manifests: [], removed: [policy] })).length > 0;
+  return (await policyChangesOf(client, { manifests: [], removed: [policy] })).length > 0;
 }
 
 /**

@@ -2,7 +2,7 @@
 import { WeaveClient } from "../../api/client.ts";
 import type { OmittedConnectionView, PolicySuggestionView, SuggestedServiceView } from "../../api/policy-suggestion.ts";
 import { abridged, abridgedLines } from "../../base/lists.ts";
-import { gapLines, serviceText, watchedLines } from "../diagnosis/flow-records-text.ts";
+import { gapLines, protocolPortText, watchedLines } from "../diagnosis/flow-records-text.ts";
 import { exitStatuses } from "../exit-code.ts";
 import { note, type OutputOptions, print, withProgress } from "../output.ts";
 import { askingHosts, recordsTimeoutMs } from "../plan/effect.ts";
@@ -152,7 +152,7 @@ function omittedLines(omitted: readonly OmittedConnectionView[]): readonly strin
   );
   return Array.from(groups.values(), (same) => {
     const { direction, peer, reason, protocol } = same[0] as OmittedConnectionView;
-    const services = abridged(same.map(serviceText), itemsShown);
+    const services = abridged(same.map(protocolPortText), itemsShown);
     const advice =
       reason === "unanswered" && protocol === "udp" ? " If it never does, as with syslog, add a rule." : "";
     return `Not allowed: ${services} ${direction === "ingress" ? "from" : "to"} ${peer}, because ${reasons[reason]}.${advice}`;

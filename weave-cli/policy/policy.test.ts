@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { PolicyView } from "../../api/policy.ts";
 import { manifestsIn } from "./manifests.ts";
-import { parseTarget, policyNamed } from "./policy.ts";
+import { parseExplainTarget, policyNamed } from "./policy.ts";
 import { objectOf, policyToDelete } from "./policy-rm.ts";
 
 test.each([
@@ -13,11 +13,11 @@ test.each([
   ["[fd00::1]", "fd00::1", undefined],
   ["[fd00::1]:80", "fd00::1", 80],
 ])("the target %s is %s with port %s", (text, to, port) => {
-  expect(parseTarget(text)).toEqual({ to, port });
+  expect(parseExplainTarget(text)).toEqual({ to, port });
 });
 
 test.each(["shop/db:http", "shop/db:", "", "[fd00::1"])("%j is no target", (text) => {
-  expect(() => parseTarget(text)).toThrow(expect.objectContaining({ code: "API_REQUEST_INVALID" }));
+  expect(() => parseExplainTarget(text)).toThrow(expect.objectContaining({ code: "API_REQUEST_INVALID" }));
 });
 
 test("YAML means what it means to kubectl", () => {

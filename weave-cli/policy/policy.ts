@@ -59,12 +59,12 @@ export function policyNamed(policies: readonly PolicyView[], text: string): Poli
 }
 
 /**
- * @example parseTarget("shop/db:5432") // { to: "shop/db", port: 5432 }
- * @example parseTarget("[fd00::1]:80") // { to: "fd00::1", port: 80 }
- * @example parseTarget("fd00::1") // { to: "fd00::1", port: undefined }
+ * @example parseExplainTarget("shop/db:5432") // { to: "shop/db", port: 5432 }
+ * @example parseExplainTarget("[fd00::1]:80") // { to: "fd00::1", port: 80 }
+ * @example parseExplainTarget("fd00::1") // { to: "fd00::1", port: undefined }
  * @throws API_REQUEST_INVALID
  */
-export function parseTarget(text: string): { readonly to: string; readonly port: number | undefined } {
+export function parseExplainTarget(text: string): { readonly to: string; readonly port: number | undefined } {
   if (isIp(text)) return { to: text, port: undefined };
   const [, bracketed, plain, port] = /^(?:\[([^\]]+)\]|([^:]+))(?::(\d+))?$/.exec(text) ?? [];
   const to = bracketed ?? plain;

@@ -34,7 +34,7 @@ export function runningRouter(): Promise<StatusView | undefined> {
 }
 
 /** Whether the running router has the options in `orders`. @throws CONFIG_INVALID, CONFIG_FILE_UNREADABLE */
-export async function runsAs(orders: LaunchOrders): Promise<boolean> {
+export async function routerRunsAs(orders: LaunchOrders): Promise<boolean> {
   return (await new WeaveClient().call("POST /v1/options/compare", orders)).same;
 }
 

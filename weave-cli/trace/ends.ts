@@ -33,7 +33,7 @@ export interface End {
   readonly isHost: boolean;
 }
 
-export const defaultNetwork = "weave";
+export const defaultTraceNetwork = "weave";
 /** The most addresses of one name that are tested. Many containers may share a name. */
 const targetsMax = 16;
 /**
@@ -77,7 +77,7 @@ export class Ends {
     const literal = parseIp(text);
     const found = literal
       ? [literal]
-      : await this.#lookUp(text, source.container?.networks ?? [defaultNetwork], source.addresses[0]);
+      : await this.#lookUp(text, source.container?.networks ?? [defaultTraceNetwork], source.addresses[0]);
     // Skip IPv6 addresses if the source has no IPv6, as its programs would.
     const usable = (await sendsIpv6(source)) ? found : found.filter((address) => !isIpv6(address));
     if (found.length > 0) return all(usable.length > 0 ? usable : found);
@@ -122,7 +122,7 @@ export class Ends {
     const separate = this.#networks.find(
       ({ number, subnet }) => number !== 0 && prefixContains(subnet as Prefix, explained.address),
     );
-    const networks = container?.networks.length === 1 ? container.networks : [separate?.name ?? defaultNetwork];
+    const networks = container?.networks.length === 1 ? container.networks : [separate?.name ?? defaultTraceNetwork];
     return { text, addresses: [address], networks, host, container, isHost: host?.address === explained.address };
   }
 
@@ -137,7 +137,7 @@ export class Ends {
     const host = await this.#described(meant?.id);
     if (host === undefined) return undefined;
     const addresses = host.address === null ? [] : [host.address];
-    return { text: text || host.name, addresses, networks: [defaultNetwork], host, isHost: true };
+    return { text: text || host.name, addresses, networks: [defaultTraceNetwork], host, isHost: true };
   }
 
   async #containerHere(text: string): Promise<End | undefined> {

@@ -3,7 +3,7 @@ import { type MeantService, unreadyNotes } from "../networks/meant-service.ts";
 import { plural } from "../render.ts";
 import { attemptService, type Sender } from "./attempt.ts";
 import type { End } from "./ends.ts";
-import type { Verdict } from "./verdict.ts";
+import type { TraceVerdict } from "./verdict.ts";
 
 export interface ServiceTrace {
   readonly from: End;
@@ -17,18 +17,18 @@ export interface ServiceTrace {
   /** Whether the source translates service addresses. Undefined if the source is on another host. */
   readonly rules: "in-force" | "lost" | "none" | undefined;
   /** The result for each address of a replica that gets the source's connections. */
-  readonly replicas: readonly (Verdict & { readonly to: string; readonly address: string | undefined })[];
+  readonly replicas: readonly (TraceVerdict & { readonly to: string; readonly address: string | undefined })[];
   readonly roundTripMs: number;
 }
 
 /** A service is reachable only if every new connection works, whichever replica it goes to. */
-export async function serviceVerdictOf(trace: ServiceTrace): Promise<Verdict> {
+export async function serviceVerdictOf(trace: ServiceTrace): Promise<TraceVerdict> {
   const verdict = failureOf(trace) ?? (await connect(trace));
   return { ...verdict, sentence: [verdict.sentence, ...unreadyNotes(trace.service)].join("\n") };
 }
 
-function failureOf({ from, service, isByAddress, rules, replicas }: ServiceTrace): Verdict | undefined {
-  const failure = (reason: Verdict["reason"], sentence: string): Verdict => ({
+function failureOf({ from, service, isByAddress, rules, replicas }: ServiceTrace): TraceVerdict | undefined {
+  const failure = (reason: TraceVerdict["reason"], sentence: string): TraceVerdict => ({
     verdict: "not reachable",
     reason,
     sentence,
@@ -64,7 +64,7 @@ async function connect({
   rules,
   replicas,
   roundTripMs,
-}: ServiceTrace): Promise<Verdict> {
+}: ServiceTrace): Promise<TraceVerdict> {
   const answered = "every tested replica answered";
   if (rules !== "in-force" || service.address === undefined)
     return {

@@ -16,14 +16,14 @@ import { openRangeLines, policyLines, reasonLines, translationLines } from "../d
 import { exitStatuses } from "../exit-code.ts";
 import { meantService } from "../networks/meant-service.ts";
 import { note, print } from "../output.ts";
-import { parseTarget } from "../policy/policy.ts";
+import { parseExplainTarget } from "../policy/policy.ts";
 import { ownNetworkNotes } from "../policy/policy-text.ts";
 import { lossText, roundTrip, table } from "../render.ts";
 import { type Attempt, attempt, type Service, senderOf } from "./attempt.ts";
-import { defaultNetwork, type End, Ends } from "./ends.ts";
+import { defaultTraceNetwork, type End, Ends } from "./ends.ts";
 import { clusterOf, entersMesh, nodeRoleClusterOf, routeFor } from "./route.ts";
 import { serviceVerdictOf } from "./service.ts";
-import { type Connection, type Verdict, verdictOf } from "./verdict.ts";
+import { type TracedConnection, type TraceVerdict, verdictOf } from "./verdict.ts";
 
 export interface TraceOptions {
   readonly json?: boolean;
@@ -31,7 +31,7 @@ export interface TraceOptions {
 }
 
 /** The result for one address of the target. `--json` prints a list of these results. */
-export interface TraceResult extends Verdict, Pick<Connection, "route" | "path" | "outcome" | "port"> {
+export interface TraceResult extends TraceVerdict, Pick<TracedConnection, "route" | "path" | "outcome" | "port"> {
   readonly from: string;
   readonly to: string;
   readonly address: string | undefined;
@@ -45,11 +45,13 @@ export interface TraceResult extends Verdict, Pick<Connection, "route" | "path" 
   readonly uncovered: readonly Pick<NamedEndView, "name" | "ownNetworks">[];
 }
 
-type Question = Pick<Connection, "from" | "to" | "port"> & Pick<TraceOptions, "protocol">;
+type Query = Pick<TracedConnection, "from" | "to" | "port"> & Pick<TraceOptions, "protocol">;
 
 export async function trace(words: readonly string[], { json = false, protocol }: TraceOptions): Promise<void> {
   const [source = "", target = ""] = words.length === 1 ? ["", ...words] : words;
-  const { to: name, port } = /^(\w\w:){5}\w\w$/.test(target) ? { to: target, port: undefined } : parseTarget(target);
+  const { to: name, port } = /^(\w\w:){5}\w\w$/.test(target)
+    ? { to: target, port: undefined }
+    : parseExplainTarget(target);
   if (words.length > 2 || (port !== undefined && (port < 1 || port > 65_535)))
     throw new WeaveError("API_REQUEST_INVALID", "use weave trace [FROM] TO[:PORT], with a port from 1 to 65535");
   using _progress = setTimeout(() => process.stderr.isTTY && note(`waiting for ${name} to answer`), 1_000);
@@ -70,7 +72,7 @@ export async function trace(words: readonly string[], { json = false, protocol }
   if (results.some(({ verdict }) => verdict !== "reachable")) process.exitCode = exitStatuses.failed.status;
 }
 
-interface Request extends Omit<Question, "to"> {
+interface Request extends Omit<Query, "to"> {
   /** The target as the user wrote it, without the port. */
   readonly name: string;
   readonly roundTripMs: number;
@@ -89,7 +91,7 @@ async function traceService(
   request: Request,
 ): Promise<readonly TraceResult[] | undefined> {
   const { from, name, port, protocol, roundTripMs } = request;
-  const networks = from.container?.networks ?? [defaultNetwork];
+  const networks = from.container?.networks ?? [defaultTraceNetwork];
   const service = await meantService(client, name, { address: async () => from.addresses[0], networks });
   if (service === undefined) return undefined;
   const sender = await senderOf(from, service.address ?? linkLocalAddress);
@@ -114,9 +116,9 @@ async function traceService(
   return [{ from: from.text, to: name, address, port, service: service.name, ...whole, ...verdict }, ...replicas];
 }
 
-async function resultOf(client: WeaveClient, question: Question, roundTripMs: number): Promise<TraceResult> {
-  const [way, { service, outcome, ranges }] = await Promise.all([wayOf(client, question), plan(client, question)]);
-  const connection = { ...way, outcome };
+async function resultOf(client: WeaveClient, query: Query, roundTripMs: number): Promise<TraceResult> {
+  const [tracedPath, { service, outcome, ranges }] = await Promise.all([tracePath(client, query), plan(client, query)]);
+  const connection = { ...tracedPath, outcome };
   const { from, to, port, sender, route, path } = connection;
   const [address] = to.addresses;
   const verdict = verdictOf(
@@ -137,21 +139,21 @@ async function resultOf(client: WeaveClient, question: Question, roundTripMs: nu
     path: isBypassed ? undefined : path,
     outcome,
     ranges,
-    uncovered: await uncoveredOf(client, question),
+    uncovered: await uncoveredOf(client, query),
   };
 }
 
 /** Finds the ends that policies select, but that are also on a network of their runtime, where policies do not apply. */
-async function uncoveredOf(client: WeaveClient, question: Question): Promise<TraceResult["uncovered"]> {
-  const [to] = question.to.addresses;
-  const from = question.from.addresses.find((source) => to !== undefined && familyOf(source) === familyOf(to));
+async function uncoveredOf(client: WeaveClient, query: Query): Promise<TraceResult["uncovered"]> {
+  const [to] = query.to.addresses;
+  const from = query.from.addresses.find((source) => to !== undefined && familyOf(source) === familyOf(to));
   if (from === undefined || to === undefined) return [];
   const ends = await client.call("GET /v1/policy/ends", { from, to });
   return [ends.from, ends.to].flatMap(({ name, ownNetworks }) => (ownNetworks ? { name, ownNetworks } : []));
 }
 
-async function wayOf(client: WeaveClient, question: Question): Promise<Omit<Connection, "outcome">> {
-  const { from, to, port } = question;
+async function tracePath(client: WeaveClient, query: Query): Promise<Omit<TracedConnection, "outcome">> {
+  const { from, to, port } = query;
   const [address] = to.addresses;
   const [{ router }, { members }, { routes }] = await Promise.all([
     client.call("GET /v1/status"),
@@ -181,7 +183,7 @@ interface Plan extends Pick<TraceResult, "outcome" | "ranges"> {
 const ping: Service = { protocol: "icmp", port: 0 };
 
 /** Asks for the router's decision. If the user named no port, it chooses a ping, or else a port that is allowed. */
-async function plan(client: WeaveClient, { from: source, to: target, port, protocol }: Question): Promise<Plan> {
+async function plan(client: WeaveClient, { from: source, to: target, port, protocol }: Query): Promise<Plan> {
   const service = port === undefined ? ping : { protocol, port };
   const from = senderRequestOf(source);
   // A target whose name the source cannot resolve may be on another network, which the decision then says.
@@ -244,11 +246,11 @@ function resultText({
   ranges,
   uncovered,
 }: TraceResult): string {
-  let way = "";
-  if (route) way = `by the route of ${route.host.name}`;
-  else if (host !== undefined && host !== to) way = `on ${host}`;
+  let tracedPath = "";
+  if (route) tracedPath = `by the route of ${route.host.name}`;
+  else if (host !== undefined && host !== to) tracedPath = `on ${host}`;
   const own = address === to ? "" : address;
-  const parts = service === undefined ? [own, way] : [`service ${service}`, own && `at ${own}`];
+  const parts = service === undefined ? [own, tracedPath] : [`service ${service}`, own && `at ${own}`];
   const place = parts.filter(Boolean).join(" ");
   const target = port === undefined ? to : `${to.includes(":") ? `[${to}]` : to}:${port}`;
   const limit = verdict === "reachable" && ranges && !contradiction ? " where policies allow it" : "";

@@ -10,11 +10,11 @@ import { anonymousClient } from "../../api/policy-types.ts";
 import { isWeaveTable, placeText } from "../../host/probe/trace.ts";
 import { serverName, stopText } from "../diagnosis/decision-text.ts";
 import type { Attempt, Sender, Service } from "./attempt.ts";
-import { defaultNetwork, type End } from "./ends.ts";
+import { defaultTraceNetwork, type End } from "./ends.ts";
 import { clusterOf, nodeRoleClusterOf } from "./route.ts";
 
 /** All that is known about one connection before the test packet is sent. */
-export interface Connection {
+export interface TracedConnection {
   readonly from: End;
   readonly to: End;
   readonly port: number | undefined;
@@ -41,7 +41,7 @@ export const traceReasons = {
   service_address: "the sender does not translate the service address",
 } as const;
 
-export interface Verdict {
+export interface TraceVerdict {
   /** `unknown` means that no packet was sent, or that a missing answer proves nothing, as with UDP. */
   readonly verdict: "reachable" | "not reachable" | "unknown";
   readonly reason: DenialReason | keyof typeof traceReasons | null;
@@ -50,13 +50,13 @@ export interface Verdict {
   readonly contradiction?: string;
 }
 
-const failure = (reason: Verdict["reason"], sentence: string): Verdict => ({
+const failure = (reason: TraceVerdict["reason"], sentence: string): TraceVerdict => ({
   verdict: "not reachable",
   reason,
   sentence,
 });
 
-export function verdictOf(connection: Connection, service: Service, attempt: Attempt): Verdict {
+export function verdictOf(connection: TracedConnection, service: Service, attempt: Attempt): TraceVerdict {
   const { to, port, path, outcome } = connection;
   const denial = outcome?.verdict === "denied" ? outcome : undefined;
   // If the user named no port, a reset shows that packets pass both ways, unless a rule that denies them has sent it.
@@ -103,7 +103,7 @@ const report = (host: string) =>
   `Run weave doctor on ${host}. If it finds nothing, file a bug with the output of weave report`;
 
 /** Returns the container to which a host translates the connection, if it does. */
-function publishedServer(outcome: Connection["outcome"]): string | undefined {
+function publishedServer(outcome: TracedConnection["outcome"]): string | undefined {
   return outcome !== undefined && outcome.translatedBy.length > 0 ? serverName(outcome) : undefined;
 }
 
@@ -111,7 +111,10 @@ function packetText({ protocol, port }: Service): string {
   return protocol === "icmp" ? "a ping" : `on ${protocol.toUpperCase()} port ${port}`;
 }
 
-function dropVerdict({ by, isAnswer }: Extract<Attempt, { kind: "dropped" }>, outcome: Connection["outcome"]): Verdict {
+function dropVerdict(
+  { by, isAnswer }: Extract<Attempt, { kind: "dropped" }>,
+  outcome: TracedConnection["outcome"],
+): TraceVerdict {
   const drop = `${placeText(by)} on this host drops the ${isAnswer ? "answer" : "packet"}`;
   const verdict = failure("rule", `${drop}. nft -a list ruleset shows the rules`);
   if (!isWeaveTable(by) || outcome?.verdict !== "allowed") return verdict;
@@ -121,17 +124,17 @@ function dropVerdict({ by, isAnswer }: Extract<Attempt, { kind: "dropped" }>, ou
   };
 }
 
-function missingNameText({ from, to }: Connection): string {
+function missingNameText({ from, to }: TracedConnection): string {
   if (to.isHost && to.host?.exposed === false)
     return `${to.host.name} has no name in the mesh, and accepts no connections from it. To allow them, run weave expose there`;
-  const network = to.networks[0] ?? defaultNetwork;
+  const network = to.networks[0] ?? defaultTraceNetwork;
   if (from.networks.length === 0 || from.networks.includes(network))
     return `the DNS of ${from.text} does not have the name ${to.text}. Use an address, or a name of weave dns ls`;
   const apart = `${from.text} is on network ${from.networks.join(" and ")}, and the name ${to.text} is on network ${network}`;
   return `${apart}. ${from.isHost ? "Connect by address" : `Attach ${from.text} to that network too`}`;
 }
 
-function hintFor({ from, to, route, members, outcome }: Connection): string {
+function hintFor({ from, to, route, members, outcome }: TracedConnection): string {
   if (outcome?.verdict === "unknown") return `Weave cannot tell whether it is allowed: ${stopText(outcome)}`;
   const server = publishedServer(outcome);
   if (server !== undefined) return `Check that a program in ${server} listens there, and that its firewall allows it`;

@@ -404,7 +404,7 @@ PathChoice::Pair PathChoice::compare(const Path &challenger, const Path &inUse, 
   return pair;
 }
 
-Verdict PathChoice::judge(Path &path, const Path &inUse, Micros now) {
+Verdict PathChoice::evaluate(Path &path, const Path &inUse, Micros now) {
   if (path.state == PathState::dead) return Verdict::down;
   // Direct paths are compared only while the endpoint is alive. Otherwise endpoint.h takes the first address that
   // answers.
@@ -433,7 +433,7 @@ Verdict PathChoice::judge(Path &path, const Path &inUse, Micros now) {
 void PathChoice::findChallengers(const Path &inUse, Micros now) {
   bool hasChallenger = false;
   for (Path &path : paths_) {
-    if (&path != &inUse) path.verdict = judge(path, inUse, now);
+    if (&path != &inUse) path.verdict = evaluate(path, inUse, now);
     const bool isChallenger = path.verdict == Verdict::challenging;
     if (!isChallenger || path.challengesSince == 0) path.challengesSince = isChallenger ? now : 0;
     hasChallenger = hasChallenger || isChallenger;

@@ -177,7 +177,7 @@ class PathChoice {
   double lossToDisprove(const Path &challenger) const;
   unsigned requestsNeeded(const Path &challenger) const;
   Pair compare(const Path &challenger, const Path &inUse, Evidence evidence, Micros now) const;
-  Verdict judge(Path &path, const Path &inUse, Micros now);
+  Verdict evaluate(Path &path, const Path &inUse, Micros now);
   void findChallengers(const Path &inUse, Micros now);
   bool hasWon(const Path &path, const Path &inUse, Micros now) const;
   void endChallenges();

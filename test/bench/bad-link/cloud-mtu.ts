@@ -1,7 +1,7 @@
 /** TCP over the MTUs of clouds, beside the same mesh over 1,500 bytes. No host has a setting for its MTU. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { netnsOfName } from "../../../host/netns.ts";
-import { clientOf, processesOf } from "../../../weave-cli/lab/host-process.ts";
+import { createLabClient, processesOf } from "../../../weave-cli/lab/host-process.ts";
 import { ipBatch } from "../../../weave-cli/lab/ip-batch.ts";
 import { underlayInterface } from "../../../weave-cli/lab/underlay.ts";
 import { cpuSecondsOf } from "../process-usage.ts";
@@ -54,7 +54,7 @@ async function narrow(lab: BenchLab, mtu: number): Promise<Mesh> {
   for (let tries = 0; tries < 60; tries++) {
     // Only a path with traffic is probed.
     await pings(lab.containers(), 1);
-    const statuses = await Promise.all(lab.hosts.map((host) => clientOf(host).call("GET /v1/status")));
+    const statuses = await Promise.all(lab.hosts.map((host) => createLabClient(host).call("GET /v1/status")));
     if (statuses.every(({ datapath }) => datapath.peers[0]?.mtu === mtu)) {
       const processes = await Promise.all(lab.hosts.map((host) => processesOf(host, "datapath")));
       return { lab, mtu, pids: processes.flat().map(({ pid }) => pid) };

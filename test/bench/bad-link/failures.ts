@@ -1,6 +1,6 @@
 /** How soon hosts react to a dead host, and whether they keep a link that only loses packets. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { clientOf } from "../../../weave-cli/lab/host-process.ts";
+import { createLabClient } from "../../../weave-cli/lab/host-process.ts";
 import { labCut } from "../../../weave-cli/lab/link.ts";
 import { BenchLab } from "./bench-lab.ts";
 import { figureOf, inRounds, type Situation } from "./situation.ts";
@@ -36,7 +36,7 @@ async function timeToNotice(signal: AbortSignal, use: "traffic" | "idle"): Promi
   for (const other of ["h1", "h3"]) await labCut(lab.link(other, "h2"));
   const cutAt = performance.now();
   while (performance.now() - cutAt < 180_000) {
-    const { peers } = await clientOf(lab.host("h1")).call("GET /v1/status");
+    const { peers } = await createLabClient(lab.host("h1")).call("GET /v1/status");
     if (!peers.some(({ name, reachable }) => name === "h2" && reachable)) return (performance.now() - cutAt) / 1_000;
     await sleep(200, undefined, { signal });
   }

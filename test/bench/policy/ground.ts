@@ -12,7 +12,7 @@ import { scratchNamespace } from "../../../host/testing/scratch-namespace.ts";
 import { atOnce } from "../../../weave-cli/lab/at-once.ts";
 import { labDown } from "../../../weave-cli/lab/down.ts";
 import { labRun } from "../../../weave-cli/lab/exec.ts";
-import { clientOf, processesOf } from "../../../weave-cli/lab/host-process.ts";
+import { createLabClient, processesOf } from "../../../weave-cli/lab/host-process.ts";
 import { hostNamed, readLab } from "../../../weave-cli/lab/state.ts";
 import { labUp } from "../../../weave-cli/lab/up.ts";
 import { cniCaller } from "../../lab/support/runtimes/cni-calls.ts";
@@ -83,7 +83,7 @@ export async function policyGround(signal: AbortSignal): Promise<PolicyGround> {
     const host = hostNamed(lab, label);
     const [router] = await processesOf(host, "router");
     if (router === undefined) throw new Error(`${label} has no router`);
-    return new PolicyHost(netnsOfName(host.netns), router.pid, clientOf(host, answerMsMax));
+    return new PolicyHost(netnsOfName(host.netns), router.pid, createLabClient(host, answerMsMax));
   };
   const hosts = [await hostOf("h1"), await hostOf("h2")] as const;
   const cluster = policyCluster();

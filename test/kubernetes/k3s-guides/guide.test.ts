@@ -6,7 +6,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import type { MembersView } from "../../../api/members.ts";
-import { type Finding, isProblem } from "../../../weave-cli/doctor/finding.ts";
+import { type Finding, isProblemFinding } from "../../../weave-cli/doctor/finding.ts";
 import { repository } from "../../package/first-day/internet.ts";
 import type { Step } from "../../package/first-day/reader.ts";
 import { longBuild, root } from "../real-cluster/images.ts";
@@ -212,7 +212,7 @@ test("with the new token a deleted agent returns, and doctor is content", long, 
     const { findings } = JSON.parse((await world.computer("server").type("weave doctor --json")).stdout);
     // A busy machine holds the router up, and it rightly warns of that.
     expect(
-      (findings as Finding[]).filter((finding) => isProblem(finding) && !finding.what.includes("held up")),
+      (findings as Finding[]).filter((finding) => isProblemFinding(finding) && !finding.what.includes("held up")),
     ).toEqual([]);
   });
 });

@@ -8,7 +8,7 @@ import { globSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
 import type { StatusView } from "../../../api/status.ts";
-import { type Finding, isProblem } from "../../../weave-cli/doctor/finding.ts";
+import { type Finding, isProblemFinding } from "../../../weave-cli/doctor/finding.ts";
 import { withVersion } from "../../package/built.ts";
 import { nameServer, repository } from "../../package/first-day/internet.ts";
 import { longBuild, root } from "../real-cluster/images.ts";
@@ -115,7 +115,7 @@ async function expectEverything(): Promise<void> {
       const difference = JSON.parse(await on(host, "weave diff -f mesh.yaml --json"));
       expect(difference, host).toMatchObject({ changes: [], waiting: [] });
       const { stdout } = await world.computer(host).type("weave doctor --json");
-      const problems = (JSON.parse(stdout).findings as Finding[]).filter(isProblem);
+      const problems = (JSON.parse(stdout).findings as Finding[]).filter(isProblemFinding);
       // A busy machine holds the router up, and it rightly warns of that.
       expect(
         problems.filter(({ what }) => !what.includes("held up")),

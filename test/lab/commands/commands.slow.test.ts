@@ -18,7 +18,7 @@ import { netnsOfName } from "../../../host/netns.ts";
 import { type RunResult, run } from "../../../host/run.ts";
 import { exitStatuses } from "../../../weave-cli/exit-code.ts";
 import { labRun } from "../../../weave-cli/lab/exec.ts";
-import { awaitRouter, processesOf, startRouter } from "../../../weave-cli/lab/host-process.ts";
+import { awaitRouter, processesOf, startLabRouter } from "../../../weave-cli/lab/host-process.ts";
 import { commandLineOf, recordOf, withDescendants } from "../../../weave-cli/lab/process.ts";
 import { hostNamed, type LabHost, readLab } from "../../../weave-cli/lab/state.ts";
 import { isAlive } from "../../../weave-cli/service/processes.ts";
@@ -222,7 +222,7 @@ describe("launch", () => {
 
     test("the same holds for the router of a lab host", async () => {
       const start = async () => {
-        await startRouter(await readLab(mesh.name), h1);
+        await startLabRouter(await readLab(mesh.name), h1);
         const isRouter = async ({ pid }: { pid: number }) => (await commandLineOf(pid)).join().includes("router/main");
         return until(
           async () => {

@@ -9,7 +9,7 @@ import { buildLab } from "../../../weave-cli/lab/build.ts";
 import { labDown } from "../../../weave-cli/lab/down.ts";
 import { labExec, labRun } from "../../../weave-cli/lab/exec.ts";
 import { labCut, labSetLine } from "../../../weave-cli/lab/link.ts";
-import { commandLineOf, isAlive, killAndWait, recordOf } from "../../../weave-cli/lab/process.ts";
+import { commandLineOf, isLabProcessAlive, killAndWait, recordOf } from "../../../weave-cli/lab/process.ts";
 import { hostNamed, isNetnsOf, labFolder, labNames, readHolder } from "../../../weave-cli/lab/state.ts";
 import { labUp } from "../../../weave-cli/lab/up.ts";
 import { programOf, until, weave } from "../support/mesh-lab.ts";
@@ -97,7 +97,7 @@ test("down ends a runtime's container, which has left the host's namespaces", as
   const container = (await recordOf(Number(program.stdout())))!;
   onTestFinished(() => killAndWait([container]));
   await labDown(name);
-  expect(await isAlive(container)).toBe(false);
+  expect(await isLabProcessAlive(container)).toBe(false);
 });
 
 test.each([50, 200])("a lab that is given up after %i ms leaves nothing", async (afterMs) => {
@@ -121,8 +121,8 @@ test("a lab replaces the namespaces that an earlier one left", async () => {
 
 test("a process that has taken a dead one's number is not mistaken for it", async () => {
   const own = await recordOf(process.pid);
-  expect(await isAlive(own!)).toBe(true);
-  expect(await isAlive({ pid: process.pid, startTime: own!.startTime - 1 })).toBe(false);
+  expect(await isLabProcessAlive(own!)).toBe(true);
+  expect(await isLabProcessAlive({ pid: process.pid, startTime: own!.startTime - 1 })).toBe(false);
 });
 
 test("the demonstration shows a direct path, a relayed one, a new name without the server, and leaves nothing", async () => {

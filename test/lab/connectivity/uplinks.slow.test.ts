@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import type { DoctorView } from "../../../weave-cli/doctor/doctor.ts";
-import { isProblem } from "../../../weave-cli/doctor/finding.ts";
+import { isProblemFinding } from "../../../weave-cli/doctor/finding.ts";
 import { counting, meshLab, until } from "../support/mesh-lab.ts";
 import { expectQuietBackup, expectStates, seenAt, statusOf } from "../support/topologies/uplinks.ts";
 import { startEchoes } from "../support/traffic/tcp-echoes.ts";
@@ -11,7 +11,7 @@ const lab = meshLab({ hosts: 2, words: ["--layout=h2=two-uplinks"] });
 
 async function doctorsProblems(): Promise<readonly string[]> {
   const { findings }: DoctorView = JSON.parse((await lab.exec("h2", "weave", "doctor", "--json")).stdout);
-  const problems = findings.filter(isProblem).filter(({ code }) => /^(uplink|rp-filter|tcp)$/.test(code));
+  const problems = findings.filter(isProblemFinding).filter(({ code }) => /^(uplink|rp-filter|tcp)$/.test(code));
   return problems.map(({ code, what, next }) => `${code}: ${what}: ${next}`);
 }
 

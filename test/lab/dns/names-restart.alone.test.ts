@@ -8,7 +8,7 @@ import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from "v
 import { linkLocalAddress } from "../../../host/devices/bridge.ts";
 import { run } from "../../../host/run.ts";
 import { withMeshDns } from "../../../weave-cli/lab/exec.ts";
-import { startRouter } from "../../../weave-cli/lab/host-process.ts";
+import { startLabRouter } from "../../../weave-cli/lab/host-process.ts";
 import { labKill } from "../../../weave-cli/lab/power.ts";
 import { hostNamed, readLab } from "../../../weave-cli/lab/state.ts";
 import { containerLab, isFull as hasPodman } from "../support/container-lab.ts";
@@ -41,7 +41,7 @@ const ready = () => until(isReady, { what: "names to be ready" });
 
 async function start(): Promise<void> {
   const state = await readLab(lab.name);
-  await startRouter(state, hostNamed(state, "h1"));
+  await startLabRouter(state, hostNamed(state, "h1"));
   await ready();
 }
 
@@ -166,7 +166,7 @@ test("names return if the datapath process was too slow to hand the sockets over
   try {
     await labKill(lab.name, "h1", "router");
     const state = await readLab(lab.name);
-    await startRouter(state, hostNamed(state, "h1"));
+    await startLabRouter(state, hostNamed(state, "h1"));
     const hasFailedToBind = async () => (await checks()).some(({ detail }) => detail.includes("cannot bind"));
     await until(hasFailedToBind, { what: "the router to go on without the sockets", everyMs: 200 });
   } finally {

@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import { recoveryPhraseFile } from "../../../api/paths.ts";
 import { hasBoringSsl } from "../../../datapath/testing/aead.ts";
 import { readHardwareAes } from "../../../host/system/hardware-aes.ts";
-import { awaitRouter, startRouter } from "../../../weave-cli/lab/host-process.ts";
+import { awaitRouter, startLabRouter } from "../../../weave-cli/lab/host-process.ts";
 import { labKill, labStart } from "../../../weave-cli/lab/power.ts";
 import { hostNamed, readLab } from "../../../weave-cli/lab/state.ts";
 import {
@@ -142,7 +142,7 @@ describe("ciphers", () => {
   async function restart(host: string, ...flags: readonly string[]): Promise<void> {
     await labKill(lab.name, host, "router");
     const state = { ...(await readLab(lab.name)), launchFlags: flags };
-    await startRouter(state, hostNamed(state, host));
+    await startLabRouter(state, hostNamed(state, host));
     // This waits for as long as the router makes progress, so a slow start does not count against later deadlines.
     await awaitRouter(state, hostNamed(state, host));
   }

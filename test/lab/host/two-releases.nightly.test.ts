@@ -1,7 +1,7 @@
 /** Hosts of the previous release and of this tree in one mesh, and an upgrade of the older admin. */
 
 import { beforeAll, expect, test } from "vitest";
-import { awaitRouter, processesOf, startRouter } from "../../../weave-cli/lab/host-process.ts";
+import { awaitRouter, processesOf, startLabRouter } from "../../../weave-cli/lab/host-process.ts";
 import { pingMatrix } from "../../../weave-cli/lab/ping-matrix.ts";
 import { labKill } from "../../../weave-cli/lab/power.ts";
 import { commandLineOf } from "../../../weave-cli/lab/process.ts";
@@ -50,7 +50,7 @@ test("an upgraded router reads the older state, and keeps the older datapath pro
   const upgraded = { ...(await readLab(lab.name)), launchers: {} };
   const host = hostNamed(upgraded, "h1");
   await labKill(lab.name, "h1", "router");
-  await startRouter(upgraded, host);
+  await startLabRouter(upgraded, host);
   await awaitRouter(upgraded, host);
   await awaitConnections(upgraded, performance.now() + 60_000);
   expect([await runsPrevious("h1", "router"), await runsPrevious("h1", "datapath")]).toEqual([false, true]);

@@ -1,7 +1,7 @@
 /** A host that is an unprivileged LXC container with Docker inside, as on Proxmox (docs/guides/install.md). h1 is an ordinary host. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { DoctorView } from "../../../weave-cli/doctor/doctor.ts";
-import { isProblem } from "../../../weave-cli/doctor/finding.ts";
+import { isProblemFinding } from "../../../weave-cli/doctor/finding.ts";
 import { type Box, containerLab, networkPolicy, selecting, soon } from "../support/container-lab.ts";
 import { lxcContainer } from "../support/runtimes/lxc-container.ts";
 
@@ -65,7 +65,7 @@ test("status names the protections that are impossible, and doctor the settings"
     expect.stringContaining("no lxc.idmap"),
     expect.stringContaining("net.core.wmem_max"),
   ]);
-  const [firewall, ...others] = findings.filter(isProblem);
+  const [firewall, ...others] = findings.filter(isProblemFinding);
   expect(firewall).toMatchObject({ code: "firewall", level: "warn", next: expect.stringContaining("no lxc.idmap") });
   expect(others.map(({ what }) => what)).toEqual(warnings);
   expect(await lxc.sh("ps -o uid= -C weave-datapath")).toBe("65527");

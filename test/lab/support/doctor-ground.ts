@@ -1,13 +1,13 @@
 /** `weave doctor` as hosts of a lab run it, for tests that break a host on purpose. */
 import { expect } from "vitest";
-import { type Finding, isProblem } from "../../../weave-cli/doctor/finding.ts";
+import { type Finding, isProblemFinding } from "../../../weave-cli/doctor/finding.ts";
 import type { MeshLab } from "./mesh-lab.ts";
 
 /** The problems in doctor's order. Also checks that each has a reason and a remedy. */
 export async function problemsAt(lab: MeshLab, host: string): Promise<readonly Finding[]> {
   const { status, stdout } = await lab.exec(host, "weave", "doctor", "--json");
   const { findings } = JSON.parse(stdout) as { readonly findings: readonly Finding[] };
-  const problems = findings.filter(isProblem);
+  const problems = findings.filter(isProblemFinding);
   for (const { what, why, next } of problems.filter(({ code }) => code !== "router"))
     expect([what, why, next]).not.toContain("");
   const lacksRouter = findings.some(({ code, level }) => code === "router" && level === "unchecked");

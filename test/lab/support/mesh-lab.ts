@@ -22,7 +22,7 @@ import { type RunResult, run } from "../../../host/run.ts";
 import { buildLab, type LabRequest } from "../../../weave-cli/lab/build.ts";
 import { labDown } from "../../../weave-cli/lab/down.ts";
 import { entryInto, type LabExecRequest, labRun } from "../../../weave-cli/lab/exec.ts";
-import { clientOf } from "../../../weave-cli/lab/host-process.ts";
+import { createLabClient } from "../../../weave-cli/lab/host-process.ts";
 import type { LabContainerView, LabView } from "../../../weave-cli/lab/list.ts";
 import { hostsOf, labFolder, readLab, writeLab } from "../../../weave-cli/lab/state.ts";
 import { labUp } from "../../../weave-cli/lab/up.ts";
@@ -132,7 +132,7 @@ export function meshLab(options: MeshLabOptions = {}, hooks: Hooks = { beforeAll
     command: program,
     args,
   });
-  const client = (host: string) => clientOf({ folder: join(labFolder(name), host) });
+  const client = (host: string) => createLabClient({ folder: join(labFolder(name), host) });
   const exec = (member: string, ...command: string[]) => labRun(inside(member, command), { timeoutMs: commandMsMax });
   const ok = async (member: string, ...command: string[]) => {
     const { status, stdout, stderr } = await exec(member, ...command);

@@ -1,5 +1,5 @@
 /** Upgrades and downgrades a host of a lab. */
-import { awaitRouter, startRouter } from "../../../weave-cli/lab/host-process.ts";
+import { awaitRouter, startLabRouter } from "../../../weave-cli/lab/host-process.ts";
 import { labKill } from "../../../weave-cli/lab/power.ts";
 import { hostNamed, readLab, writeLab } from "../../../weave-cli/lab/state.ts";
 
@@ -12,6 +12,6 @@ export async function switchRelease(labName: string, hostName: string, launcher:
   const lab = { ...before, launchers: { ...before.launchers, [hostName]: launcher } };
   await writeLab(lab);
   await labKill(labName, hostName, "router");
-  await startRouter(lab, hostNamed(lab, hostName));
+  await startLabRouter(lab, hostNamed(lab, hostName));
   await awaitRouter(lab, hostNamed(lab, hostName));
 }

@@ -4,7 +4,7 @@ import { DatabaseSync } from "node:sqlite";
 import { netnsOfName } from "../../../../host/netns.ts";
 import { labDown } from "../../../../weave-cli/lab/down.ts";
 import { labRun, withMeshDns } from "../../../../weave-cli/lab/exec.ts";
-import { clientOf } from "../../../../weave-cli/lab/host-process.ts";
+import { createLabClient } from "../../../../weave-cli/lab/host-process.ts";
 import type { NatKind } from "../../../../weave-cli/lab/nat.ts";
 import { labKill, labStart } from "../../../../weave-cli/lab/power.ts";
 import { hostNamed, readLab } from "../../../../weave-cli/lab/state.ts";
@@ -65,14 +65,14 @@ export async function homesLab(kinds: readonly NatKind[], launchFlags: readonly 
     becomesDirect: (from: string, to: string, timeoutMs = defaultTimeoutMs) =>
       happens(
         "a direct path",
-        async () => (await clientOf(hostNamed(lab, from)).call("GET /v1/trace", { to })).path === "sleeve",
+        async () => (await createLabClient(hostNamed(lab, from)).call("GET /v1/trace", { to })).path === "sleeve",
         timeoutMs,
       ),
     /** Gives the container of `to` a new name, and waits until that of `from` reaches it by this name. */
     async talk(from: string, to: string, timeoutMs = defaultTimeoutMs) {
       const fresh = `name${Math.round(performance.now())}`;
       const host = hostNamed(lab, to);
-      await clientOf(host).call("POST /v1/containers", {
+      await createLabClient(host).call("POST /v1/containers", {
         container: netnsOfName(host.containers[0]!.netns),
         names: [fresh],
       });

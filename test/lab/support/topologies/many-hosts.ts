@@ -16,9 +16,9 @@ import { atOnce } from "../../../../weave-cli/lab/at-once.ts";
 import { buildLab } from "../../../../weave-cli/lab/build.ts";
 import { labDown } from "../../../../weave-cli/lab/down.ts";
 import { labRun } from "../../../../weave-cli/lab/exec.ts";
-import { clientOf, processesOf } from "../../../../weave-cli/lab/host-process.ts";
+import { createLabClient, processesOf } from "../../../../weave-cli/lab/host-process.ts";
 import { labKill } from "../../../../weave-cli/lab/power.ts";
-import { isAlive, killAndWait, type ProcessRecord, recordOf } from "../../../../weave-cli/lab/process.ts";
+import { isLabProcessAlive, killAndWait, type ProcessRecord, recordOf } from "../../../../weave-cli/lab/process.ts";
 import { hostNamed, hostsOf, type Lab } from "../../../../weave-cli/lab/state.ts";
 import { underlayInterface, unplug } from "../../../../weave-cli/lab/underlay.ts";
 import { powerOn } from "../../../../weave-cli/lab/virtual-host.ts";
@@ -87,7 +87,7 @@ export class ManyHosts implements AsyncDisposable {
   }
 
   client(host: string): WeaveClient {
-    return clientOf(hostNamed(this.#lab, host), waitMsMax);
+    return createLabClient(hostNamed(this.#lab, host), waitMsMax);
   }
 
   /** Joins the hosts, a few at a time, and attaches their containers. */
@@ -242,7 +242,7 @@ export class ManyHosts implements AsyncDisposable {
 
   async #pidsOf(host: string): Promise<readonly number[]> {
     let datapath = this.#datapaths.get(host);
-    if (datapath === undefined || !(await isAlive(datapath)))
+    if (datapath === undefined || !(await isLabProcessAlive(datapath)))
       [datapath] = await processesOf(hostNamed(this.#lab, host), "datapath");
     if (datapath === undefined) throw new Error(`${host} has no datapath process`);
     this.#datapaths.set(host, datapath);

@@ -1,5 +1,5 @@
 /**
- * A TCP proxy, started as `node map-door-program.ts PORT`. It receives a listening socket from its parent, and forwards
+ * A TCP proxy, started as `node map-proxy-program.ts PORT`. It receives a listening socket from its parent, and forwards
  * that socket's connections to PORT on the loopback interface of its own network namespace.
  */
 import { connect, type Server } from "node:net";

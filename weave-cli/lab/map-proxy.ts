@@ -1,6 +1,6 @@
 /**
  * Makes the map of a lab host available to the machine's browsers. The router serves the map on the host's own loopback
- * interface, which they cannot reach. So a proxy (the "door") runs in the host's network namespace, with a listening
+ * interface, which they cannot reach. So a proxy runs in the host's network namespace, with a listening
  * socket that was created in the machine's namespace and stays there. The proxy ends with the host.
  */
 import { once } from "node:events";
@@ -11,11 +11,11 @@ import type { MapLinkView } from "../../api/mesh-map.ts";
 import { netnsOfName } from "../../host/netns.ts";
 import { programPath } from "../../host/program.ts";
 import { runInBackground } from "../../host/run.ts";
-import { clientOf } from "./host-process.ts";
-import { isAlive, type ProcessRecord, recordOf } from "./process.ts";
+import { createLabClient } from "./host-process.ts";
+import { isLabProcessAlive, type ProcessRecord, recordOf } from "./process.ts";
 import { hostNamed, type LabHost, readJson, readLab, writeJson } from "./state.ts";
 
-interface Door {
+interface MapProxy {
   /** The port on the machine's loopback interface at which the proxy listens. */
   readonly port: number;
   readonly process: ProcessRecord;
@@ -27,11 +27,12 @@ interface Door {
  */
 export async function labMapLink(lab: string, member: string): Promise<MapLinkView> {
   const host = hostNamed(await readLab(lab), member);
-  const link = await clientOf(host).call("POST /v1/map/link");
+  const link = await createLabClient(host).call("POST /v1/map/link");
   const url = new URL(link.url);
-  const known = await readJson<Door>(doorFile(host));
-  const door = known !== undefined && (await isAlive(known.process)) ? known : await openDoor(host, url.port);
-  url.port = String(door.port);
+  const known = await readJson<MapProxy>(proxyFile(host));
+  const proxy =
+    known !== undefined && (await isLabProcessAlive(known.process)) ? known : await startProxy(host, url.port);
+  url.port = String(proxy.port);
   return { ...link, url: url.href };
 }
 
@@ -47,12 +48,12 @@ export async function listenOnMachine(): Promise<Server> {
   return server;
 }
 
-async function openDoor(host: LabHost, mapPort: string): Promise<Door> {
+async function startProxy(host: LabHost, mapPort: string): Promise<MapProxy> {
   const server = await listenOnMachine();
   const { port } = server.address() as AddressInfo;
   const pid = await runInBackground(
     process.execPath,
-    ["--disable-warning=ExperimentalWarning", programPath("weave-cli/lab/map-door-program"), mapPort],
+    ["--disable-warning=ExperimentalWarning", programPath("weave-cli/lab/map-proxy-program"), mapPort],
     {
       netns: netnsOfName(host.netns),
       workingDirectory: "/",
@@ -61,11 +62,11 @@ async function openDoor(host: LabHost, mapPort: string): Promise<Door> {
   );
   // This closes only the parent's descriptor. The child process keeps listening on its own copy.
   server.close();
-  const door = { port, process: (await recordOf(pid)) as ProcessRecord };
-  await writeJson(doorFile(host), door);
-  return door;
+  const proxy = { port, process: (await recordOf(pid)) as ProcessRecord };
+  await writeJson(proxyFile(host), proxy);
+  return proxy;
 }
 
-function doorFile(host: LabHost): string {
+function proxyFile(host: LabHost): string {
   return join(host.folder, "map.json");
 }

@@ -13,10 +13,10 @@ import { maxOf } from "../../base/lists.ts";
 import { hasStrictFilter } from "../../host/devices/sysctl.ts";
 import { run } from "../../host/run.ts";
 import { atMost } from "../../host/serialize.ts";
-import { lossMax, type WayFacts } from "./ways.ts";
+import { lossMax, type PathFacts } from "./paths.ts";
 
 /** The underlay path to another host, with what the router already knows about it. */
-export interface Way {
+export interface UnderlayPath {
   readonly name: string;
   readonly address: string;
   /** The port to dial; undefined if the host is behind a NAT or does not listen. */
@@ -43,22 +43,22 @@ const timeoutSeconds = 1;
 const sizes = [1_492, 1_480, 1_460, 1_450, 1_420, 1_400, 1_350, 1_280];
 
 /** Tests each path. `packetBytes` is the size that must pass; `seenAt` has this host's addresses as others see them. */
-export async function probeWays(
-  ways: readonly Way[],
+export async function probePaths(
+  underlayPaths: readonly UnderlayPath[],
   { packetBytes, seenAt }: { readonly packetBytes: number; readonly seenAt: readonly string[] },
-): Promise<readonly WayFacts[]> {
-  const probe = async (way: Way): Promise<WayFacts> => {
-    const { name, address, port, isConnected, cannotDialUs, isCutOff } = way;
+): Promise<readonly PathFacts[]> {
+  const probe = async (underlayPath: UnderlayPath): Promise<PathFacts> => {
+    const { name, address, port, isConnected, cannotDialUs, isCutOff } = underlayPath;
     const [lost, mtu, dialled, droppedOn] = await Promise.all([
-      way.lost > lossMax ? lossTo(address) : 0,
+      underlayPath.lost > lossMax ? lossTo(address) : 0,
       largestTo(address, packetBytes),
-      port === undefined ? undefined : dial(address, port, way.roundTripMs),
+      port === undefined ? undefined : dial(address, port, underlayPath.roundTripMs),
       isCutOff ? dropsFrom(address, seenAt) : undefined,
     ]);
-    return { name, mtu: mtu ?? way.mtu, isConnected, dialled, cannotDialUs, droppedOn, lost };
+    return { name, mtu: mtu ?? underlayPath.mtu, isConnected, dialled, cannotDialUs, droppedOn, lost };
   };
   const limited = atMost(atOnce);
-  const found = await Promise.all(ways.map((way) => limited(() => probe(way))));
+  const found = await Promise.all(underlayPaths.map((underlayPath) => limited(() => probe(underlayPath))));
   return found.toSorted((a, b) => a.name.localeCompare(b.name));
 }
 
@@ -92,10 +92,10 @@ async function passes(address: string, bytes: number): Promise<boolean> {
   return run("ping", args).then(Boolean, () => false);
 }
 
-function dial(host: string, port: number, roundTripMs: number): Promise<WayFacts["dialled"]> {
+function dial(host: string, port: number, roundTripMs: number): Promise<PathFacts["dialled"]> {
   return new Promise((resolve) => {
     const socket = connect({ host, port });
-    const end = (how: WayFacts["dialled"]) => {
+    const end = (how: PathFacts["dialled"]) => {
       resolve(how);
       socket.destroy();
     };

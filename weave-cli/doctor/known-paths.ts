@@ -10,13 +10,13 @@ import type { ConnectionView, PeerView, StatusView } from "../../api/status.ts";
 import { parseHostPort } from "../../base/address.ts";
 import { isDatagramLink, isTunnelLinkAddress, linkAddress } from "../../base/link-address.ts";
 import { needsTunnel } from "../status/connection-problems.ts";
-import type { Way } from "./probe-ways.ts";
+import type { UnderlayPath } from "./probe-paths.ts";
 
 /** The fewest probes from which a loss rate is computed. With fewer probes the rate means nothing. */
 const probesLeast = 50;
 
 /** Returns the underlay path to each other host that the router knows. Connected hosts come first. */
-export function waysOf(status: StatusView, probes: readonly TraceView[]): readonly Way[] {
+export function knownPaths(status: StatusView, probes: readonly TraceView[]): readonly UnderlayPath[] {
   const own = status.peers.find(({ self }) => self)?.connections ?? [];
   const isSeen = (peer: PeerView) => own.some(({ id, remote }) => id === peer.id && !isTunnelLinkAddress(remote));
   // Skip hosts behind a proxy or TLS front end. Their address is a guess, and may belong to another machine at this
@@ -24,11 +24,18 @@ export function waysOf(status: StatusView, probes: readonly TraceView[]): readon
   const others = status.peers.filter(
     (peer) => !peer.self && peer.underlay !== null && (isSeen(peer) || !needsTunnel(peer.id, status)),
   );
-  const ways = others.map((peer) => wayTo(peer, status, probes));
-  return [...ways.filter((way) => way.isConnected), ...ways.filter((way) => !way.isConnected)];
+  const underlayPaths = others.map((peer) => underlayPathTo(peer, status, probes));
+  return [
+    ...underlayPaths.filter((underlayPath) => underlayPath.isConnected),
+    ...underlayPaths.filter((underlayPath) => !underlayPath.isConnected),
+  ];
 }
 
-function wayTo(peer: PeerView, { connections, datapath, router }: StatusView, probes: readonly TraceView[]): Way {
+function underlayPathTo(
+  peer: PeerView,
+  { connections, datapath, router }: StatusView,
+  probes: readonly TraceView[],
+): UnderlayPath {
   const underlay = parseHostPort(peer.underlay ?? "", defaultPort);
   const own = connections.filter(({ id }) => id === peer.id);
   const connection = own.find(({ state }) => state === "established");
@@ -63,7 +70,7 @@ export function seenAt({ peers, router }: StatusView): readonly string[] {
 }
 
 /** Returns the paths to the targets in weave.conf, for a host without a router. `port` is the default port. */
-export function waysToTargets(targets: readonly string[], port: number): readonly Way[] {
+export function pathsToTargets(targets: readonly string[], port: number): readonly UnderlayPath[] {
   return targets.flatMap((target) => {
     const place = parseHostPort(target, port);
     if (place === undefined) return [];

@@ -2,13 +2,13 @@
  * Checks the paths to other hosts: their MTU, whether TCP passes, and whether this host's kernel drops packets. Pure.
  */
 import { abridged, maxOf, minOf } from "../../base/lists.ts";
-import { type Finding, fail, ok, unchecked, warn } from "./finding.ts";
+import { type Finding, fail, okFinding, unchecked, warn } from "./finding.ts";
 
-export interface WayFacts {
+export interface PathFacts {
   /** The other host, for display: `h2 (10.99.0.2)`. */
   readonly name: string;
   /**
-   * The largest IP packet that gets there and back, in bytes, at most `WaysFacts.packetBytes`. Undefined if unknown.
+   * The largest IP packet that gets there and back, in bytes, at most `UnderlayPathsFacts.packetBytes`. Undefined if unknown.
    */
   readonly mtu: number | undefined;
   /** Whether the other host has a control connection with this host. If so, its port should be open. */
@@ -23,8 +23,8 @@ export interface WayFacts {
   readonly lost: number | undefined;
 }
 
-export interface WaysFacts {
-  readonly ways: readonly WayFacts[];
+export interface UnderlayPathsFacts {
+  readonly underlayPaths: readonly PathFacts[];
   /** The size of a container's largest packet after encapsulation, or the MTU of an underlay interface if smaller. */
   readonly packetBytes: number;
   /** The bytes that encapsulation and encryption add to a container's packet. */
@@ -35,33 +35,42 @@ export interface WaysFacts {
 /** The highest share of lost packets that doctor still puts down to chance. */
 export const lossMax = 0.02;
 
-export function waysFindings(facts: WaysFacts): readonly Finding[] {
-  const { ways } = facts;
-  if (ways.length === 0) return [];
-  const found = [...sizes(facts), ...connections(facts), ...reversePaths(ways), ...losses(ways)];
-  const known = ways.filter(({ mtu }) => mtu !== undefined).length;
-  const open = ways.filter(({ dialled }) => dialled === "open").length;
+export function pathFindings(facts: UnderlayPathsFacts): readonly Finding[] {
+  const { underlayPaths } = facts;
+  if (underlayPaths.length === 0) return [];
+  const found = [...sizes(facts), ...connections(facts), ...reversePaths(underlayPaths), ...losses(underlayPaths)];
+  const known = underlayPaths.filter(({ mtu }) => mtu !== undefined).length;
+  const open = underlayPaths.filter(({ dialled }) => dialled === "open").length;
   // That another host cannot dial this one is only a hint: its report may be minutes old, and the problem may be fixed.
-  const deaf = ways.filter(({ cannotDialUs }) => cannotDialUs);
+  const notDialable = underlayPaths.filter(({ cannotDialUs }) => cannotDialUs);
   const well = [
-    ...(known > 0 ? [ok("path-mtu", `packets of ${facts.packetBytes} bytes get to ${hosts(known)} and back`)] : []),
-    ...(open > 0 ? [ok("tcp", `${hosts(open)} can be dialled`)] : []),
-    ...ofThose(deaf, (names) =>
-      ok("tcp", `${names} could not dial this host when it last tried; weave doctor there shows the current state`),
+    ...(known > 0
+      ? [okFinding("path-mtu", `packets of ${facts.packetBytes} bytes get to ${hosts(known)} and back`)]
+      : []),
+    ...(open > 0 ? [okFinding("tcp", `${hosts(open)} can be dialled`)] : []),
+    ...ofThose(notDialable, (names) =>
+      okFinding(
+        "tcp",
+        `${names} could not dial this host when it last tried; weave doctor there shows the current state`,
+      ),
     ),
-    ok("rp-filter", "the kernel's reverse path filter drops no packets from other hosts"),
+    okFinding("rp-filter", "the kernel's reverse path filter drops no packets from other hosts"),
   ];
-  return [...well.filter(({ code }) => found.every((finding) => finding.code !== code)), ...found, ...unmeasured(ways)];
+  return [
+    ...well.filter(({ code }) => found.every((finding) => finding.code !== code)),
+    ...found,
+    ...unmeasured(underlayPaths),
+  ];
 }
 
 /**
  * Reports the connected hosts to which the MTU or the loss could not be measured. Other hosts are left out, because
  * they may be off, or behind a NAT at an address that leads nowhere.
  */
-function unmeasured(ways: readonly WayFacts[]): readonly Finding[] {
-  const about = (code: "path-mtu" | "loss", subject: string, isUnknown: (way: WayFacts) => boolean) =>
+function unmeasured(underlayPaths: readonly PathFacts[]): readonly Finding[] {
+  const about = (code: "path-mtu" | "loss", subject: string, isUnknown: (underlayPath: PathFacts) => boolean) =>
     ofThose(
-      ways.filter((way) => way.isConnected && isUnknown(way)),
+      underlayPaths.filter((underlayPath) => underlayPath.isConnected && isUnknown(underlayPath)),
       (names) =>
         unchecked(
           code,
@@ -75,11 +84,11 @@ function unmeasured(ways: readonly WayFacts[]): readonly Finding[] {
   ];
 }
 
-function sizes({ ways, packetBytes, tunnelBytes }: WaysFacts): readonly Finding[] {
-  const widths = ways.map(({ mtu = packetBytes }) => mtu);
+function sizes({ underlayPaths, packetBytes, tunnelBytes }: UnderlayPathsFacts): readonly Finding[] {
+  const widths = underlayPaths.map(({ mtu = packetBytes }) => mtu);
   const least = minOf(widths);
   return ofThose(
-    ways.filter((_, at) => (widths[at] as number) < packetBytes),
+    underlayPaths.filter((_, at) => (widths[at] as number) < packetBytes),
     (names) =>
       warn(
         "path-mtu",
@@ -90,9 +99,11 @@ function sizes({ ways, packetBytes, tunnelBytes }: WaysFacts): readonly Finding[
   );
 }
 
-function connections({ ways, port }: WaysFacts): readonly Finding[] {
-  const missing = ways.filter(({ isConnected, dialled }) => !isConnected && dialled === "silent");
-  const shut = ways.filter(({ isConnected, dialled }) => isConnected && dialled !== undefined && dialled !== "open");
+function connections({ underlayPaths, port }: UnderlayPathsFacts): readonly Finding[] {
+  const missing = underlayPaths.filter(({ isConnected, dialled }) => !isConnected && dialled === "silent");
+  const blocked = underlayPaths.filter(
+    ({ isConnected, dialled }) => isConnected && dialled !== undefined && dialled !== "open",
+  );
   return [
     // A refused connection is not reported: that host is reachable, and only has no router yet.
     ...ofThose(missing, (names) =>
@@ -103,7 +114,7 @@ function connections({ ways, port }: WaysFacts): readonly Finding[] {
         `see that the host is up and its address right, and open TCP ${port} on the way there`,
       ),
     ),
-    ...ofThose(shut, (names) =>
+    ...ofThose(blocked, (names) =>
       warn(
         "tcp",
         `${names} cannot be dialled from here any more (TCP port ${port}), although a control connection is established`,
@@ -114,8 +125,8 @@ function connections({ ways, port }: WaysFacts): readonly Finding[] {
   ];
 }
 
-function reversePaths(ways: readonly WayFacts[]): readonly Finding[] {
-  const dropped = ways.filter(({ droppedOn }) => droppedOn !== undefined);
+function reversePaths(underlayPaths: readonly PathFacts[]): readonly Finding[] {
+  const dropped = underlayPaths.filter(({ droppedOn }) => droppedOn !== undefined);
   const devices = [...new Set(dropped.map(({ droppedOn }) => droppedOn))];
   // Suggest settings for single interfaces and not for `all`, so that the bridge's filter stays strict
   // (host/devices/bridge.ts).
@@ -130,8 +141,8 @@ function reversePaths(ways: readonly WayFacts[]): readonly Finding[] {
   );
 }
 
-function losses(ways: readonly WayFacts[]): readonly Finding[] {
-  const lossy = ways.filter(({ lost = 0 }) => lost > lossMax);
+function losses(underlayPaths: readonly PathFacts[]): readonly Finding[] {
+  const lossy = underlayPaths.filter(({ lost = 0 }) => lost > lossMax);
   const most = Math.round(100 * maxOf(lossy.map(({ lost = 0 }) => lost)));
   return ofThose(lossy, (names) =>
     warn(
@@ -146,8 +157,8 @@ function losses(ways: readonly WayFacts[]): readonly Finding[] {
 const shownMax = 5;
 
 /** One finding that names all these hosts, or none if the list is empty. */
-function ofThose(ways: readonly WayFacts[], found: (names: string) => Finding): readonly Finding[] {
-  const names = ways.map(({ name }) => name);
+function ofThose(underlayPaths: readonly PathFacts[], found: (names: string) => Finding): readonly Finding[] {
+  const names = underlayPaths.map(({ name }) => name);
   return names.length === 0 ? [] : [found(abridged(names, shownMax))];
 }
 

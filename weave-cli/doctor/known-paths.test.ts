@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { StatusView } from "../../api/status.ts";
 import { datagramLink } from "../../base/link-address.ts";
 import { isBehindNat } from "./host-probes.ts";
-import { seenAt, waysOf } from "./known-ways.ts";
+import { knownPaths, seenAt } from "./known-paths.ts";
 
 /** The status of `home`, whose only connection is with `office`. `link` makes a link's text from an address. */
 function statusWith(outbound: boolean, link: (address: string) => string): StatusView {
@@ -22,12 +22,12 @@ function statusWith(outbound: boolean, link: (address: string) => string): Statu
 
 test.each([true, false])("doctor expects no open port at either end (outbound: %s)", async (outbound) => {
   const status = statusWith(outbound, datagramLink);
-  expect(waysOf(status, [])).toMatchObject([{ isConnected: true, port: undefined }]);
+  expect(knownPaths(status, [])).toMatchObject([{ isConnected: true, port: undefined }]);
   expect(await isBehindNat(status)).toBe(true);
   expect(seenAt(status)).toEqual(["198.51.100.11"]);
 });
 
 test("the port that accepted a connection by TCP must stay open", async () => {
-  expect(waysOf(statusWith(true, String), [])).toMatchObject([{ port: 6783 }]);
+  expect(knownPaths(statusWith(true, String), [])).toMatchObject([{ port: 6783 }]);
   expect(await isBehindNat(statusWith(false, String))).toBe(false);
 });
