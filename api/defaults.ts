@@ -21,7 +21,7 @@ export const defaultMtu = 1_376;
 export const defaultRange = "10.32.0.0/13";
 export const defaultStateDirectory = "/var/lib/weave";
 export const defaultLogFile = "/var/log/weave/router.log";
-export const defaultCniFolders = { binDir: "/opt/cni/bin", confDir: "/etc/cni/net.d" } as const;
+export const defaultCniDirectories = { binDir: "/opt/cni/bin", confDir: "/etc/cni/net.d" } as const;
 /** An invitation admits one host within an hour. */
 export const defaultInvitation = { uses: 1, hours: 1 } as const;
 /** The maximum number of hosts that an invitation can admit. It equals the maximum size of a mesh. */

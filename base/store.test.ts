@@ -11,14 +11,14 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { WeaveError } from "./error.ts";
 import { SqliteStore, schemaVersion } from "./store.ts";
 
-let folder = "";
+let directory = "";
 beforeAll(() => {
-  folder = mkdtempSync(path.join(tmpdir(), "weave-store-"));
+  directory = mkdtempSync(path.join(tmpdir(), "weave-store-"));
 });
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 function fileNamed(name: string): string {
-  return path.join(folder, name, "state.db");
+  return path.join(directory, name, "state.db");
 }
 
 const number = (value: number) => new Uint8Array(new Float64Array([value]).buffer);
@@ -87,7 +87,7 @@ describe("durability", () => {
   const canTrace = spawnSync(tracer, ["-o", "/dev/null", "true"]).status === 0;
   it.skipIf(!canTrace)("syncs the file before it answers, each time", { timeout: 120_000 }, () => {
     const file = fileNamed("traced");
-    const log = path.join(folder, "calls");
+    const log = path.join(directory, "calls");
     const count = 10;
     const traced = ["-f", "-y", "-e", "trace=fsync,fdatasync,write", "-o", log, process.execPath];
     const run = spawnSync(tracer, [...traced, ...writerArguments(file, 0, count)], { encoding: "utf8" });
@@ -190,7 +190,7 @@ describe("a file that cannot be used", () => {
     store.write([{ key: "more", value: number(1) }]);
     store.close();
     expect(beside()).toEqual(before);
-    SqliteStore.check(path.join(folder, "none"));
+    SqliteStore.check(path.join(directory, "none"));
   });
 
   it("of a newer schema: STORE_NEWER", () => {

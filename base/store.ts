@@ -206,8 +206,8 @@ function checkedVersion(database: DatabaseSync, file: string): number {
 }
 
 /** Syncs a directory, so that the names of newly created files in it are durable. */
-function syncDirectory(folder: string): void {
-  const descriptor = openSync(folder, "r");
+function syncDirectory(directory: string): void {
+  const descriptor = openSync(directory, "r");
   fsyncSync(descriptor);
   closeSync(descriptor);
 }

@@ -11,16 +11,16 @@ import { type ToyHost, ToyMesh } from "./testing/toy-mesh.ts";
 import { nothingElse } from "./testing/toy-process.ts";
 
 let server: Server | undefined;
-let folder = "";
+let directory = "";
 afterEach(() => {
   server?.close();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 /** Connects to a process that sends `line`. Returns the client's events and the text that the process received. */
 async function answerTo(line: string): Promise<{ readonly events: readonly FromProcess[]; readonly received: string }> {
-  folder = mkdtempSync(join(tmpdir(), "weave-process-"));
-  const path = join(folder, "socket");
+  directory = mkdtempSync(join(tmpdir(), "weave-process-"));
+  const path = join(directory, "socket");
   const events: FromProcess[] = [];
   const received = new Promise<string>((resolve) => {
     server = createServer((socket) => {

@@ -93,7 +93,7 @@ interface Addon {
    * Loads `NAME.bpf.o`, and returns the descriptors of its programs and maps by name. Returns a negative errno if the
    * kernel refuses the object, and undefined if the loader weave-bpf does not reply.
    */
-  loadBpf(folder: string, name: string): Readonly<Record<string, number>> | number | undefined;
+  loadBpf(directory: string, name: string): Readonly<Record<string, number>> | number | undefined;
   /** The functions that set, read and delete an element of a BPF map return 0, or a negative errno. */
   setBpfElement(map: number, key: Uint8Array, value: Uint8Array): number;
   readBpfElement(map: number, key: Uint8Array, value: Uint8Array): number;

@@ -11,7 +11,7 @@ import type { WeaveError } from "../base/error.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
 import { seededRandom } from "../base/random.ts";
 import type { Millis } from "../base/time.ts";
-import { type CniFolders, placePlugins } from "../host/runtimes/cni-files.ts";
+import { type CniDirectories, placePlugins } from "../host/runtimes/cni-files.ts";
 import { follow, onAnyChange } from "./collection.ts";
 import { NodeDeparture } from "./departure.ts";
 import { Dialling } from "./dialling.ts";
@@ -29,7 +29,7 @@ import { placeStandardPlugins } from "./standard-plugins.ts";
 import type { Parts, Progress } from "./surroundings.ts";
 
 export interface AgentOptions extends Omit<Parts, "nodes" | "now"> {
-  readonly folders: CniFolders;
+  readonly directories: CniDirectories;
   /** The cluster's DNS domain. Undefined if the cluster does not offer its Services to other hosts of the mesh. */
   readonly offeredDomain?: string | undefined;
 }
@@ -66,7 +66,7 @@ const sameFailureEveryMs = 600_000;
  * aborts, and undoes nothing when it ends.
  */
 export async function startAgent(options: AgentOptions, signal: AbortSignal): Promise<Agent> {
-  const { server, say, folders } = options;
+  const { server, say, directories } = options;
   const nodes = new Nodes();
   const parts: Parts = { ...options, nodes, now: () => performance.now() };
   const departure = new NodeDeparture();
@@ -86,18 +86,18 @@ export async function startAgent(options: AgentOptions, signal: AbortSignal): Pr
   let pluginProblem = "";
   async function installPlugins(): Promise<void> {
     try {
-      placePlugins(folders);
-      if (!options.isSecondary) placeStandardPlugins(folders.binDir);
+      placePlugins(directories);
+      if (!options.isSecondary) placeStandardPlugins(directories.binDir);
       pluginProblem = "";
     } catch (cause) {
-      const error = unwritable(folders.binDir, cause);
+      const error = unwritable(directories.binDir, cause);
       pluginProblem = error.message;
       throw error;
     }
   }
 
   async function startPodNetwork(): Promise<() => void> {
-    const network = new NodeNetwork(parts, folders, () => pluginProblem);
+    const network = new NodeNetwork(parts, directories, () => pluginProblem);
     await network.prepareFiles();
     const tell = start("condition", async () => {
       const { isNodeDeleted, isUninstalling } = departure;

@@ -15,7 +15,7 @@ export const kubeErrors = {
   /** Every other refusal: no permission, no such object. Facts: path, status. */
   KUBE_REFUSED: "refused",
   /** A CNI folder of the node cannot be written. Facts: folder. */
-  KUBE_FOLDER_UNWRITABLE: "failed",
+  KUBE_DIRECTORY_UNWRITABLE: "failed",
   /** The API server's address is unknown, the admin secret is not valid, or the range overlaps the Services. */
   KUBE_CONFIG_INVALID: "usage",
 } satisfies ErrorKinds;
@@ -29,9 +29,9 @@ export function kubeError(
   return new WeaveError(code, message, facts, cause);
 }
 
-export function unwritable(folder: string, cause: unknown): WeaveError {
-  const message = `cannot install the CNI files in ${folder}: ${(cause as Error).message}. Check that the folder is writable and its disk is not full`;
-  return kubeError("KUBE_FOLDER_UNWRITABLE", message, { folder }, cause);
+export function unwritable(directory: string, cause: unknown): WeaveError {
+  const message = `cannot install the CNI files in ${directory}: ${(cause as Error).message}. Check that the folder is writable and its disk is not full`;
+  return kubeError("KUBE_DIRECTORY_UNWRITABLE", message, { directory }, cause);
 }
 
 /** Converts an HTTP error status of the API server, and the server's message, to a `WeaveError`. */

@@ -8,28 +8,28 @@ import { ApiServer } from "./api-server.ts";
 import { NodeNetwork } from "./host-network.ts";
 import { Nodes } from "./nodes.ts";
 
-let folder: string;
+let directory: string;
 let file: string;
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), "weave-kube-"));
-  file = join(folder, "10-weave.conflist");
+  directory = mkdtempSync(join(tmpdir(), "weave-kube-"));
+  file = join(directory, "10-weave.conflist");
 });
-afterEach(() => rmSync(folder, { recursive: true }));
+afterEach(() => rmSync(directory, { recursive: true }));
 
 /** Runs one check while no router answers yet, and returns the logged events. */
 async function look(): Promise<readonly string[]> {
   const said: string[] = [];
   const parts = {
     server: new ApiServer({ url: "http://127.0.0.1:1", authority: undefined, token: () => undefined }),
-    router: new WeaveClient({ socket: join(folder, "none.sock") }),
+    router: new WeaveClient({ socket: join(directory, "none.sock") }),
     node: "n1",
     nodes: new Nodes(),
-    stateDirectory: folder,
+    stateDirectory: directory,
     now: () => 0,
     say: (_level: string, event: string) => void said.push(event),
   };
-  await new NodeNetwork(parts, { binDir: folder, confDir: folder }).reconcile();
+  await new NodeNetwork(parts, { binDir: directory, confDir: directory }).reconcile();
   return said;
 }
 
@@ -51,20 +51,20 @@ test.each([true, false])("it is replaced before pods can come by it (hairpin mod
 test.each([{}, { cniVersion: "0.3.0" }])(
   "so is the file of versions before 2.5, which would come first",
   async (more) => {
-    writeFileSync(join(folder, "10-weave.conf"), JSON.stringify({ ...more, ...theirs(true).plugins[0] }));
+    writeFileSync(join(directory, "10-weave.conf"), JSON.stringify({ ...more, ...theirs(true).plugins[0] }));
     expect(await look()).toEqual(["cni-configuration-placed", "host-ports-ignored"]);
-    expect(readdirSync(folder)).toEqual(["10-weave.conflist"]);
+    expect(readdirSync(directory)).toEqual(["10-weave.conflist"]);
   },
 );
 
 test("the log names configurations that come first, but not one that hands pods to weave", async () => {
   writeFileSync(
-    join(folder, "00-multus.conf"),
+    join(directory, "00-multus.conf"),
     '{"type": "multus", "clusterNetwork": "/etc/cni/net.d/10-weave.conflist"}',
   );
-  writeFileSync(join(folder, "99-loopback.conf"), "{}");
+  writeFileSync(join(directory, "99-loopback.conf"), "{}");
   expect(await look()).toEqual([]);
-  writeFileSync(join(folder, "10-containerd-net.conflist"), "{}");
+  writeFileSync(join(directory, "10-containerd-net.conflist"), "{}");
   expect(await look()).toEqual(["cni-configuration-not-first"]);
 });
 

@@ -14,7 +14,7 @@ import { areSameItems } from "../base/lists.ts";
 import type { Millis } from "../base/time.ts";
 import { hasAttachments } from "../host/containers/attachment.ts";
 import {
-  type CniFolders,
+  type CniDirectories,
   earlierNetworks,
   networkFile,
   placeNetwork,
@@ -37,7 +37,7 @@ const provenAfterMs: Millis = 10_000;
 
 export class NodeNetwork {
   readonly #parts: Parts;
-  readonly #folders: CniFolders;
+  readonly #directories: CniDirectories;
   readonly #pluginProblem: () => string;
   readonly #verdict = new ControllerVerdict();
   #works: boolean | undefined;
@@ -54,9 +54,9 @@ export class NodeNetwork {
   #reportedUnreadySince: Millis | undefined;
 
   /** `pluginProblem` returns why the CNI plugins are not installed, or "" if they are. */
-  constructor(parts: Parts, folders: CniFolders, pluginProblem = () => "") {
+  constructor(parts: Parts, directories: CniDirectories, pluginProblem = () => "") {
     this.#parts = parts;
-    this.#folders = folders;
+    this.#directories = directories;
     this.#pluginProblem = pluginProblem;
   }
 
@@ -67,8 +67,8 @@ export class NodeNetwork {
    */
   async prepareFiles(): Promise<string> {
     const problem = this.#pluginProblem();
-    if (problem !== "" || weaveNetsFiles(this.#folders).length === 0) return problem;
-    return this.#place(networkFile(this.#folders));
+    if (problem !== "" || weaveNetsFiles(this.#directories).length === 0) return problem;
+    return this.#place(networkFile(this.#directories));
   }
 
   /**
@@ -82,15 +82,15 @@ export class NodeNetwork {
       changed();
     };
     try {
-      mkdirSync(this.#folders.confDir, { recursive: true, mode: 0o755 });
-      watch(this.#folders.confDir, { signal }, changed).on("error", failed);
+      mkdirSync(this.#directories.confDir, { recursive: true, mode: 0o755 });
+      watch(this.#directories.confDir, { signal }, changed).on("error", failed);
     } catch (error) {
       failed(error as Error);
     }
   }
 
   async reconcile(): Promise<Progress> {
-    const file = networkFile(this.#folders);
+    const file = networkFile(this.#directories);
     const fileProblem = await this.prepareFiles();
     const knowsServices = this.#services !== undefined;
     this.#problem = (await this.#problemNow()) || fileProblem;
@@ -103,7 +103,7 @@ export class NodeNetwork {
     this.#problem ||= unplaced;
     this.#works = works && unplaced === "";
     if (works === false && isThere && !hasAttachments()) {
-      putNetworkAside(this.#folders);
+      putNetworkAside(this.#directories);
       this.#parts.say("warn", "cni-configuration-put-aside", { reason: this.#problem });
     }
     return this.#works === true && this.#problem === "" && !this.#hasWatchFailed ? "settled" : "waiting";
@@ -119,7 +119,7 @@ export class NodeNetwork {
   #writeFamily(): void {
     if (this.#services === undefined) return;
     const family = onlyFamily(this.#services);
-    if (setNetworkFamily(this.#folders, family))
+    if (setNetworkFamily(this.#directories, family))
       this.#parts.say("info", "ip-family-changed", { family: family ?? "both" });
   }
 
@@ -128,7 +128,7 @@ export class NodeNetwork {
    * The warning is repeated only if the list of those files changes.
    */
   #tellEarlier(file: string): void {
-    const earlier = earlierNetworks(this.#folders).join(" ");
+    const earlier = earlierNetworks(this.#directories).join(" ");
     if (earlier !== "" && earlier !== this.#earlier)
       this.#parts.say("warn", "cni-configuration-not-first", { earlier, file });
     this.#earlier = earlier;
@@ -137,7 +137,7 @@ export class NodeNetwork {
   /** Writes the CNI configuration. Returns why that failed, or "" on success. */
   async #place(file: string): Promise<string> {
     try {
-      const { missing } = await placeNetwork(this.#folders, onlyFamily(this.#services ?? []));
+      const { missing } = await placeNetwork(this.#directories, onlyFamily(this.#services ?? []));
       this.#writeFamily();
       this.#parts.say("info", "cni-configuration-placed", { file });
       if (missing.includes("portmap"))
@@ -146,7 +146,7 @@ export class NodeNetwork {
         });
       return "";
     } catch (error) {
-      return unwritable(this.#folders.confDir, error).message;
+      return unwritable(this.#directories.confDir, error).message;
     }
   }
 

@@ -6,7 +6,7 @@ import { readText } from "../host/files/text-file.ts";
 import type { Access } from "./api-server.ts";
 import { kubeError } from "./error.ts";
 
-const folder = "/var/run/secrets/kubernetes.io/serviceaccount";
+const directory = "/var/run/secrets/kubernetes.io/serviceaccount";
 
 /**
  * Returns how to reach the API server. `url` or WEAVE_KUBE_SERVER overrides the address that Kubernetes gives the pod.
@@ -37,5 +37,5 @@ export function namespaceOfPod(): string | undefined {
 }
 
 function read(name: string): string | undefined {
-  return readText(join(folder, name))?.trim();
+  return readText(join(directory, name))?.trim();
 }

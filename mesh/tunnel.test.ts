@@ -17,7 +17,7 @@ beforeAll(() => {
 });
 
 afterAll(() => {
-  for (const folder of [trusted, unknown]) rmSync(folder, { recursive: true });
+  for (const directory of [trusted, unknown]) rmSync(directory, { recursive: true });
 });
 
 async function outcome(server: Server, role: "proxy" | "dead proxy" | "https proxy"): Promise<string> {
@@ -60,9 +60,9 @@ test.each([
   ["is for another name (DNS:www.example.com)", trusted, "www.example.com", 1],
   ["has expired", trusted, "localhost", -1],
   ["is not trusted", unknown, "localhost", 1],
-])("the certificate of an https:// proxy: %s", async (sentence, folder, name, days) => {
-  issueCertificate(folder, name, days);
-  const [cert, key] = ["fullchain", "privkey"].map((file) => readFileSync(`${folder}/${file}.pem`));
+])("the certificate of an https:// proxy: %s", async (sentence, directory, name, days) => {
+  issueCertificate(directory, name, days);
+  const [cert, key] = ["fullchain", "privkey"].map((file) => readFileSync(`${directory}/${file}.pem`));
   const server = createTlsServer({ cert, key }, (socket) =>
     socket.on("error", () => {}).once("data", () => socket.end("HTTP/1.1 200 OK\r\n\r\n")),
   );

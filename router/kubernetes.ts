@@ -5,7 +5,7 @@
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { WeaveClient } from "../api/client.ts";
-import { agentProbePort, defaultCniFolders } from "../api/defaults.ts";
+import { agentProbePort, defaultCniDirectories } from "../api/defaults.ts";
 import { formatCidr } from "../base/address.ts";
 import { type EventOutput, event } from "../base/machine.ts";
 import type { Feature, FeatureContext } from "../features/feature.ts";
@@ -91,7 +91,7 @@ function agentOptions(config: RouterConfig, router: Router, report: (event: Even
     server: new ApiServer(accessOfPod(env)),
     node: env["NODE_NAME"] ?? hostname(),
     router,
-    folders: { binDir: root + defaultCniFolders.binDir, confDir: root + defaultCniFolders.confDir },
+    directories: { binDir: root + defaultCniDirectories.binDir, confDir: root + defaultCniDirectories.confDir },
     isSecondary: config.kubernetes === "secondary",
     offeredDomain: config.offeredDomain,
     apiServiceAddress: env["KUBERNETES_SERVICE_HOST"],

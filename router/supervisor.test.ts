@@ -7,10 +7,10 @@ import { exitStatus, permanentStatuses } from "./process/exit-status.ts";
 
 /** Runs a script as the router, until the supervisor ends. */
 function supervise(script: string) {
-  using folder = mkdtempDisposableSync(`${tmpdir()}/weave-supervisor-`);
+  using directory = mkdtempDisposableSync(`${tmpdir()}/weave-supervisor-`);
   const words = [`${import.meta.dirname}/supervisor.sh`, "pid", "sh", "-c", script];
-  const result = spawnSync("sh", words, { cwd: folder.path, encoding: "utf8", timeout: 20_000 });
-  expect(existsSync(`${folder.path}/pid`)).toBe(false);
+  const result = spawnSync("sh", words, { cwd: directory.path, encoding: "utf8", timeout: 20_000 });
+  expect(existsSync(`${directory.path}/pid`)).toBe(false);
   return result;
 }
 

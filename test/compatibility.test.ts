@@ -34,16 +34,16 @@ test.runIf(hasHistory)("the HTTP API keeps every operation", () => {
 
 describe.runIf(hasHistory)("compared with the previous release's own schemas", () => {
   const current = formats();
-  let folder = "";
+  let directory = "";
   let released: Formats;
   beforeAll(() => {
-    folder = mkdtempSync(join(tmpdir(), "weave-release-"));
-    extractRelease(folder);
-    symlinkSync(resolve("node_modules"), join(folder, "node_modules"));
-    const program = join(folder, "test/compatibility/formats.ts");
+    directory = mkdtempSync(join(tmpdir(), "weave-release-"));
+    extractRelease(directory);
+    symlinkSync(resolve("node_modules"), join(directory, "node_modules"));
+    const program = join(directory, "test/compatibility/formats.ts");
     released = JSON.parse(execFileSync(process.execPath, ["--no-warnings", program], { encoding: "utf8" }));
   }, 120_000);
-  afterAll(() => rmSync(folder, { recursive: true, force: true }));
+  afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
   test("shared values, endpoint rows, mesh files, options and policies keep every field and its type", () => {
     expect(released.data).toHaveProperty(["shared value KEY/lan-ports.ports.network"]);
@@ -83,7 +83,7 @@ describe.runIf(hasHistory)("compared with the previous release's own schemas", (
   });
 
   test("every key of the store keeps its name", () => {
-    const before = storeKeysIn(folder);
+    const before = storeKeysIn(directory);
     expect(before).toContain("members/recovery-key");
     expect([...before.difference(storeKeysIn("."))]).toEqual([]);
   });

@@ -35,10 +35,10 @@ export function releasedText(path: string): string {
   return git("show", `${previousRelease()}:${path}`);
 }
 
-/** Extracts that release's files into `folder`. */
-export function extractRelease(folder: string): void {
+/** Extracts that release's files into `directory`. */
+export function extractRelease(directory: string): void {
   const script = 'git archive "$1" -- . ":!docs" ":!*.test.ts" | tar -xC "$2"';
-  execFileSync("sh", ["-c", script, "sh", previousRelease(), folder], { cwd: join(import.meta.dirname, "..") });
+  execFileSync("sh", ["-c", script, "sh", previousRelease(), directory], { cwd: join(import.meta.dirname, "..") });
 }
 
 function git(...words: readonly string[]): string {

@@ -20,12 +20,12 @@ test.runIf(buildsReleases)("the native parts and Node need no more than RHEL 9 h
 
 /** Returns a folder with a program that calls the function `name`. */
 async function programCalling(name: string): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), "weave-symbols-"));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const directory = mkdtempSync(join(tmpdir(), "weave-symbols-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
   const input = `int ${name}(); int main() { return ${name}(); }`;
   const libraries = ["-Wl,--as-needed", "-lsodium", "-lstdc++"];
-  await run("gcc", ["-xc", "-", ...libraries, "-o", join(folder, "program")], { input, timeoutMs });
-  return folder;
+  await run("gcc", ["-xc", "-", ...libraries, "-o", join(directory, "program")], { input, timeoutMs });
+  return directory;
 }
 
 test.runIf(buildsReleases).for([
@@ -34,9 +34,9 @@ test.runIf(buildsReleases).for([
 ] as const)(
   "a program that calls %s cannot be packaged for a release, and raises a local package's dependencies",
   async ([name, need, minimum]) => {
-    const folder = await programCalling(name);
-    await expect(glibcOf("--portable", folder, process.execPath)).rejects.toThrow(`needs ${need}`);
-    expect((await glibcOf(folder, process.execPath)).stdout).toBe(`${minimum}\n`);
+    const directory = await programCalling(name);
+    await expect(glibcOf("--portable", directory, process.execPath)).rejects.toThrow(`needs ${need}`);
+    expect((await glibcOf(directory, process.execPath)).stdout).toBe(`${minimum}\n`);
   },
 );
 

@@ -87,11 +87,11 @@ test("further lines of an error cannot pass for lines of ours", () => {
 });
 
 test("no other file of the command writes to the terminal", () => {
-  const folder = new URL(".", import.meta.url);
-  const writers = readdirSync(folder, { recursive: true, encoding: "utf8" })
+  const directory = new URL(".", import.meta.url);
+  const writers = readdirSync(directory, { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".ts") && !name.endsWith(".test.ts"))
     .filter((name) =>
-      /process\.std(out|err)\.write\(|console\.\w+\(/.test(readFileSync(new URL(name, folder), "utf8")),
+      /process\.std(out|err)\.write\(|console\.\w+\(/.test(readFileSync(new URL(name, directory), "utf8")),
     );
   // The two files of `trace` hold the source of programs that run inside a container, and whose output the command reads.
   expect(writers.toSorted()).toEqual(["output.ts", "trace/attempt.ts", "trace/outside-name.ts"]);

@@ -74,22 +74,22 @@ test("a value after a switch is not taken for a peer", () => {
 
 test("the units pass systemd's own check, and are as closed as it can be", ({ skip }) => {
   if (spawnSync("systemd-analyze", ["--version"]).status !== 0) skip();
-  const folder = mkdtempSync(`${tmpdir()}/weave-units-`);
+  const directory = mkdtempSync(`${tmpdir()}/weave-units-`);
   const texts = unitTexts(installation);
-  for (const [unit, text] of texts) writeFileSync(`${folder}/${unit}`, text);
+  for (const [unit, text] of texts) writeFileSync(`${directory}/${unit}`, text);
   /** systemd's exposure score, of 100. The router needs its rights; the datapath process drops its own at the start. */
   const exposureMax: Readonly<Record<string, number>> = { "weave.service": 55, "weave-datapath.service": 40 };
   for (const unit of texts.keys()) {
-    const verified = spawnSync("systemd-analyze", ["verify", "--man=no", `${folder}/${unit}`], { encoding: "utf8" });
+    const verified = spawnSync("systemd-analyze", ["verify", "--man=no", `${directory}/${unit}`], { encoding: "utf8" });
     expect(verified.stderr.split("\n").filter((line) => line.includes(unit))).toEqual([]);
     const security = spawnSync(
       "systemd-analyze",
-      ["security", "--offline=yes", `--threshold=${exposureMax[unit]}`, `${folder}/${unit}`],
+      ["security", "--offline=yes", `--threshold=${exposureMax[unit]}`, `${directory}/${unit}`],
       { encoding: "utf8" },
     );
     expect(security.status, security.stdout + security.stderr).toBe(0);
   }
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 test("a label takes one word, so that the container may follow", () => {

@@ -24,8 +24,8 @@ const handlers = {
   "POST /v1/stop": () => Promise.reject(apiError("API_ROUTER_ENDING", "the router is ending")),
 } satisfies Partial<Handlers>;
 
-const folder = mkdtempSync(`${tmpdir()}/weave-http-`);
-const socket = `${folder}/weave.sock`;
+const directory = mkdtempSync(`${tmpdir()}/weave-http-`);
+const socket = `${directory}/weave.sock`;
 let server: Server;
 const client = new WeaveClient({ socket });
 
@@ -35,7 +35,7 @@ beforeAll(async () => {
 });
 afterAll(() => {
   server.close();
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 function ask(method: string, path: string, body?: string): Promise<{ status: number; type: string; value: unknown }> {
@@ -98,7 +98,7 @@ test("events arrive, until the caller hangs up", async () => {
 });
 
 test("no text of another host breaks the line of an event", async () => {
-  vi.stubEnv("WEAVE_RUN_DIR", folder);
+  vi.stubEnv("WEAVE_RUN_DIR", directory);
   const taken: EventView[] = [];
   const watching = watchEvents((one) => taken.push(one));
   vi.unstubAllEnvs();
@@ -180,7 +180,7 @@ describe("a request", () => {
 test("a client gets answers, and errors with the router's code", async () => {
   expect(await client.call("PUT /v1/log-level", { level: "warn" })).toEqual({ level: "warn" });
   await expect(client.call("POST /v1/stop")).rejects.toMatchObject({ code: "API_ROUTER_ENDING" });
-  await expect(new WeaveClient({ socket: `${folder}/none` }).call("GET /v1/status")).rejects.toMatchObject({
+  await expect(new WeaveClient({ socket: `${directory}/none` }).call("GET /v1/status")).rejects.toMatchObject({
     code: "API_UNREACHABLE",
   });
 });
@@ -198,14 +198,14 @@ test("only the group with the exact name weave gets the socket", () => {
     import { statSync, writeFileSync } from "node:fs";
     import { createApiServer, listenOn } from "${import.meta.dirname}/http.ts";
     for (const groups of process.argv.slice(1)) {
-      writeFileSync("${folder}/group", groups);
+      writeFileSync("${directory}/group", groups);
       const server = createApiServer({}, () => {});
-      await listenOn(server, "${folder}/shared.sock");
-      const { gid, mode } = statSync("${folder}/shared.sock");
+      await listenOn(server, "${directory}/shared.sock");
+      const { gid, mode } = statSync("${directory}/shared.sock");
       console.log(gid, (mode & 0o777).toString(8));
       await new Promise((resolve) => server.close(resolve));
     }`;
-  const bind = `touch ${folder}/group && mount --bind ${folder}/group /etc/group && exec "$@"`;
+  const bind = `touch ${directory}/group && mount --bind ${directory}/group /etc/group && exec "$@"`;
   const node = [process.execPath, "--input-type=module", "--eval", script, others, `${others}weave:x:8:\n${others}`];
   expect(execFileSync("unshare", ["--mount", "sh", "-c", bind, "sh", ...node], { encoding: "utf8" })).toBe(
     "0 600\n8 660\n",

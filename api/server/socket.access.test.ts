@@ -6,31 +6,31 @@ import { expect, onTestFinished, test } from "vitest";
 import { testVariants } from "../../base/testing/variants.ts";
 import { createApiServer, listenOn } from "./http.ts";
 
-function newFolder(): string {
-  const folder = mkdtempSync(`${tmpdir()}/weave-socket-`);
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  chmodSync(folder, 0o755);
-  return folder;
+function newDirectory(): string {
+  const directory = mkdtempSync(`${tmpdir()}/weave-socket-`);
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  chmodSync(directory, 0o755);
+  return directory;
 }
 
-async function serve(folder: string): Promise<void> {
+async function serve(directory: string): Promise<void> {
   const server = createApiServer({}, () => {});
   onTestFinished(() => void server.close());
-  await listenOn(server, `${folder}/api.sock`, `${folder}/group`);
+  await listenOn(server, `${directory}/api.sock`, `${directory}/group`);
 }
 
 /** `groups`: the content of the group file; undefined: there is none. */
 async function mayConnect({ groups, uid, gid }: { groups: string | undefined; uid: number; gid: number }) {
-  const folder = newFolder();
-  if (groups !== undefined) writeFileSync(`${folder}/group`, groups);
+  const directory = newDirectory();
+  if (groups !== undefined) writeFileSync(`${directory}/group`, groups);
   const umask = process.umask(0);
   try {
-    await serve(folder);
+    await serve(directory);
   } finally {
     process.umask(umask);
   }
   // Connecting needs the permission to write (unix(7)).
-  return spawnSync("test", ["-w", `${folder}/api.sock`], { uid, gid }).status === 0;
+  return spawnSync("test", ["-w", `${directory}/api.sock`], { uid, gid }).status === 0;
 }
 
 const member = { groups: "users:x:7:\nweave:x:8:\n", uid: 1_000, gid: 8 };
@@ -48,7 +48,7 @@ testVariants("without that group, root may connect", mayConnect, { groups: "", u
 ]);
 
 test("a second router does not take the socket", async () => {
-  const folder = newFolder();
-  await serve(folder);
-  await expect(serve(folder)).rejects.toMatchObject({ code: "ROUTER_ALREADY_RUNNING" });
+  const directory = newDirectory();
+  await serve(directory);
+  await expect(serve(directory)).rejects.toMatchObject({ code: "ROUTER_ALREADY_RUNNING" });
 });

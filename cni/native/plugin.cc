@@ -57,9 +57,9 @@ int fail(const std::string &config, int code, const std::string &message, const 
 
 /** Returns the path of the first executable called `name` in the directories of CNI_PATH, or "" if there is none. */
 std::string findProgram(const std::string &name) {
-  const std::string folders = environment("CNI_PATH") + ":";
-  for (size_t from = 0, to; (to = folders.find(':', from)) != std::string::npos; from = to + 1) {
-    const std::string path = folders.substr(from, to - from) + "/" + name;
+  const std::string directories = environment("CNI_PATH") + ":";
+  for (size_t from = 0, to; (to = directories.find(':', from)) != std::string::npos; from = to + 1) {
+    const std::string path = directories.substr(from, to - from) + "/" + name;
     if (to > from && access(path.c_str(), X_OK) == 0) return path;
   }
   return "";

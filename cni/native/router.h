@@ -74,8 +74,8 @@ struct Answer {
 };
 
 inline std::string runDirectory() {
-  const std::string folder = environment("WEAVE_RUN_DIR");
-  return folder.empty() ? "/run/weave" : folder;
+  const std::string directory = environment("WEAVE_RUN_DIR");
+  return directory.empty() ? "/run/weave" : directory;
 }
 
 inline std::string socketPath() { return runDirectory() + "/weave.sock"; }

@@ -39,12 +39,12 @@ function lockedIn(project: string): Readonly<Record<string, Locked>> {
 }
 
 /**
- * Describes an npm package from its entry in the lock file and its licence file below `folder`.
+ * Describes an npm package from its entry in the lock file and its licence file below `directory`.
  * @throws if it has no licence
  */
-export function npmPart(name: string, folder = join(root, "node_modules"), locked = packages): InventoryPart {
+export function npmPart(name: string, directory = join(root, "node_modules"), locked = packages): InventoryPart {
   const entry = locked[`node_modules/${name}`];
-  const file = readdirSync(join(folder, name)).find((fileName) => /^(licen[cs]e|copying)/i.test(fileName));
+  const file = readdirSync(join(directory, name)).find((fileName) => /^(licen[cs]e|copying)/i.test(fileName));
   if (entry?.license === undefined || file === undefined) throw new Error(`the npm package ${name} has no licence`);
   const { version, license, integrity } = entry;
   return {
@@ -52,7 +52,7 @@ export function npmPart(name: string, folder = join(root, "node_modules"), locke
     version,
     purl: `pkg:npm/${name.replace("@", "%40")}@${version}`,
     license,
-    licenseText: readFileSync(join(folder, name, file), "utf8"),
+    licenseText: readFileSync(join(directory, name, file), "utf8"),
     hash: { alg: "SHA-512", content: Buffer.from(integrity.replace(/^sha512-/, ""), "base64").toString("hex") },
   };
 }
@@ -116,7 +116,7 @@ export function boringSslPart(): InventoryPart {
   };
 }
 
-export function writeInventory(folder: string, version: string, parts: readonly InventoryPart[]): void {
+export function writeInventory(directory: string, version: string, parts: readonly InventoryPart[]): void {
   const sorted = parts.toSorted((a, b) => (a.purl < b.purl ? -1 : 1));
   const bill = {
     bomFormat: "CycloneDX",
@@ -132,9 +132,9 @@ export function writeInventory(folder: string, version: string, parts: readonly 
       ...(hash !== undefined && { hashes: [hash] }),
     })),
   };
-  writeFileSync(join(folder, "sbom.cdx.json"), `${JSON.stringify(bill, null, 2)}\n`);
+  writeFileSync(join(directory, "sbom.cdx.json"), `${JSON.stringify(bill, null, 2)}\n`);
   const texts = sorted.map(({ name, version: of, license, licenseText }) =>
     [`${"=".repeat(80)}\n${name} ${of}: ${license}`, licenseText.trim()].join("\n\n"),
   );
-  writeFileSync(join(folder, "third-party-licenses.txt"), `${texts.join("\n\n")}\n`);
+  writeFileSync(join(directory, "third-party-licenses.txt"), `${texts.join("\n\n")}\n`);
 }

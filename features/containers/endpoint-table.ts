@@ -24,11 +24,11 @@ export interface RowFiles {
   remove(row: EndpointRow): void;
 }
 
-export function rowFilesIn(folder: string): RowFiles {
+export function rowFilesIn(directory: string): RowFiles {
   return {
-    read: () => readRows(folder, RowSchema),
-    write: (row) => writeRow(folder, row),
-    remove: (row) => removeRow(folder, row),
+    read: () => readRows(directory, RowSchema),
+    write: (row) => writeRow(directory, row),
+    remove: (row) => removeRow(directory, row),
   };
 }
 

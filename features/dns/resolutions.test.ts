@@ -55,14 +55,14 @@ test("when old names fill the limit, a fresh address outlasts the next response 
 });
 
 test("each address that was sent is kept, a repeated response changes nothing, and a restart loses none", () => {
-  const folder = mkdtempSync(`${tmpdir()}/weave-resolved-`);
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const directory = mkdtempSync(`${tmpdir()}/weave-resolved-`);
+  onTestFinished(() => rmSync(directory, { recursive: true }));
   const address = fc.tuple(fc.nat(9), fc.constantFrom("IPv4", "IPv6")).map(([number, family]) => ip(number, family));
   const responses = fc.array(
     fc.tuple(fc.constantFrom("a", "b.example.org"), fc.uniqueArray(address, { minLength: 1 })),
   );
   const [container, clock] = [{ containerId: "../pod/1" }, { now: () => 0 }];
-  const launch = () => new ResolvedNames(journalFilesIn(`${folder}/resolved`), clock);
+  const launch = () => new ResolvedNames(journalFilesIn(`${directory}/resolved`), clock);
   fc.assert(
     fc.property(responses, (all) => {
       const names = launch();
@@ -83,7 +83,7 @@ test("each address that was sent is kept, a repeated response changes nothing, a
   const names = launch();
   for (let at = 0; at < 5 * resolutionsMax; at++) names.record(container, response("a", ip(at)));
   expect(pairs(launch().of(container))).toEqual(pairs(names.of(container)));
-  expect(journalFilesIn(`${folder}/resolved`).readAll().get(container.containerId)?.split("\n").length).toBeLessThan(
+  expect(journalFilesIn(`${directory}/resolved`).readAll().get(container.containerId)?.split("\n").length).toBeLessThan(
     2 * resolutionsMax + 2,
   );
 });

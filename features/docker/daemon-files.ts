@@ -38,7 +38,7 @@ export interface FileReader {
 export class DaemonFiles {
   readonly #find: () => DockerDaemon | undefined;
   readonly #reader: FileReader;
-  #folder: { readonly pid: number; readonly path: string; readonly isRecent: boolean } | undefined;
+  #directory: { readonly pid: number; readonly path: string; readonly isRecent: boolean } | undefined;
 
   constructor(find: () => DockerDaemon | undefined, reader: FileReader) {
     this.#reader = reader;
@@ -79,8 +79,8 @@ export class DaemonFiles {
 
   /** The path of a container's resolv.conf. Docker's API reports it too late for the container's first query. */
   resolvConfOf(id: string): string | undefined {
-    const folder = this.containersFolder();
-    return folder && `${folder}/${id}/resolv.conf`;
+    const directory = this.containersDirectory();
+    return directory && `${directory}/${id}/resolv.conf`;
   }
 
   /** The `NetworkStack` of a container that is starting. Undefined if its file cannot be read. */
@@ -117,8 +117,8 @@ export class DaemonFiles {
   }
 
   #configOf(id: string) {
-    const folder = this.containersFolder();
-    return read(ContainerConfig, this.#jsonAt(folder && `${folder}/${id}/config.v2.json`));
+    const directory = this.containersDirectory();
+    return read(ContainerConfig, this.#jsonAt(directory && `${directory}/${id}/config.v2.json`));
   }
 
   /**
@@ -137,53 +137,53 @@ export class DaemonFiles {
    * Returns the folder with the containers' /etc/hosts files. Undefined before Docker 28, where these files need no
    * correction.
    */
-  hostsFolder(): string | undefined {
-    return this.containersFolder() && this.#folder?.isRecent ? this.#folder.path : undefined;
+  hostsDirectory(): string | undefined {
+    return this.containersDirectory() && this.#directory?.isRecent ? this.#directory.path : undefined;
   }
 
   /**
    * Returns the folder in which Docker keeps the files of each container, or undefined if the router cannot find it.
    */
-  containersFolder(): string | undefined {
+  containersDirectory(): string | undefined {
     const pid = this.#find()?.pid;
     if (pid === undefined) return undefined;
-    if (this.#folder?.pid === pid) return this.#folder.path;
+    if (this.#directory?.pid === pid) return this.#directory.path;
     // Prefer the path of the file that dockerd has open, because it has no symbolic links. The router would resolve a
     // link in its own file system, not in the daemon's.
     const open = this.#reader.openFilesOf(pid).find((file) => file.endsWith(networksFile));
     const configured = () => this.option("data-root").find((value) => typeof value === "string");
     const root = open?.replace(networksFile, "") ?? configured() ?? "/var/lib/docker";
     const path = `${this.#inDaemon(root)}/containers`;
-    this.#folder = this.#reader.exists(path) ? { pid, path, isRecent: open !== undefined } : undefined;
-    return this.#folder?.path;
+    this.#directory = this.#reader.exists(path) ? { pid, path, isRecent: open !== undefined } : undefined;
+    return this.#directory?.path;
   }
 
   /** For `weave status`: which files of a running Docker cannot be read, and what is lost without them. */
   warnings(): readonly string[] {
     const withoutOptions = "policies may drop queries to the DNS servers of Docker's option dns";
-    const withoutFolder =
+    const withoutDirectory =
       "policies may drop a container's first queries to the servers of --dns, and with Docker 28 its /etc/hosts has its address in the form ::ffff:ADDRESS, and may list the wrong one of several addresses first";
     const config = this.#configFile();
     if (config === undefined)
       return [
-        `the router cannot see the process dockerd. So ${withoutFolder}. Without the daemon's options, ${withoutOptions}. Run the router as root, in the host's PID namespace`,
+        `the router cannot see the process dockerd. So ${withoutDirectory}. Without the daemon's options, ${withoutOptions}. Run the router as root, in the host's PID namespace`,
       ];
     const isExpected = this.#flag("config-file").length > 0 || this.#reader.exists(config);
     return [
       ...(isExpected && this.#reader.readText(config) === undefined
         ? [`cannot read Docker's configuration file ${config}. So ${withoutOptions}. Make the file readable for root`]
         : []),
-      ...(this.containersFolder() === undefined
+      ...(this.containersDirectory() === undefined
         ? [
-            `cannot find the folder containers in Docker's data-root. So ${withoutFolder}. Give dockerd an absolute --data-root`,
+            `cannot find the folder containers in Docker's data-root. So ${withoutDirectory}. Give dockerd an absolute --data-root`,
           ]
         : []),
     ];
   }
 
   #hostConfigOf(id: string) {
-    const folder = this.containersFolder();
-    return read(HostConfig, this.#jsonAt(folder && `${folder}/${id}/hostconfig.json`));
+    const directory = this.containersDirectory();
+    return read(HostConfig, this.#jsonAt(directory && `${directory}/${id}/hostconfig.json`));
   }
 
   #flag(name: string): readonly string[] {

@@ -160,7 +160,7 @@ export class FirstQueries {
     const { description, addresses } = row;
     const hasAddress = (id: string) => {
       const lines =
-        this.#platform.files.readText(`${this.#adapter.files.containersFolder()}/${id}/hosts`)?.split("\n") ?? [];
+        this.#platform.files.readText(`${this.#adapter.files.containersDirectory()}/${id}/hosts`)?.split("\n") ?? [];
       return addresses.some(({ address }) => lines.some((line) => line.startsWith(`${formatIpv4(address)}\t`)));
     };
     const found = paused.filter(({ id }) => (description ? id === description.id : hasAddress(id)));
@@ -176,7 +176,7 @@ export class FirstQueries {
     // certainly has no allowlist.
     const isRuledOut = () =>
       !isOnListedNetwork &&
-      this.#adapter.files.containersFolder() !== undefined &&
+      this.#adapter.files.containersDirectory() !== undefined &&
       !stored.existing().some(({ description: own }) => own?.fromLabels.allowlist && hasAddress(own.id));
     if (container === undefined && description === undefined && isRuledOut()) return undefined;
     if (container === undefined || others.length > 0)

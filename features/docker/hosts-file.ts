@@ -27,8 +27,8 @@ export async function changeHostsFile(
   { addresses: [first], description }: EndpointRow,
   ordered: readonly EndpointRow[] = [],
 ): Promise<void> {
-  const folder = files.hostsFolder();
-  if (folder === undefined || first === undefined) return;
+  const directory = files.hostsDirectory();
+  if (directory === undefined || first === undefined) return;
   const address = formatIpv4(first.address);
   const dockers = `\n${mapped}${address}\t`;
   const ours = `\n${address}${" ".repeat(mapped.length)}\t`;
@@ -38,8 +38,8 @@ export async function changeHostsFile(
   // While dockerd starts, it does not say which container has the address, so try the files of all containers.
   for (const id of description
     ? [description.id]
-    : await readdir(folder).catch(fallBackTo([], "docker-folder-is-unreadable")))
-    await overwrite(`${folder}/${id}/hosts`, change).catch(() => ignoreError("container-without-hosts-file"));
+    : await readdir(directory).catch(fallBackTo([], "docker-folder-is-unreadable")))
+    await overwrite(`${directory}/${id}/hosts`, change).catch(() => ignoreError("container-without-hosts-file"));
 }
 
 /** Sorts the lines of these addresses among themselves. All other lines stay where they are. */

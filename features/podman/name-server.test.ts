@@ -13,9 +13,9 @@ test.each([
   ["stays empty while its container writes it", "", ""],
   ["is not read to its end if it is huge", `${"#\n".repeat(40_000)}${ours}`, ""],
 ])("resolv.conf %s", async (_, text, added) => {
-  const folder = mkdtempSync(`${tmpdir()}/weave-resolv-`);
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  writeFileSync(`${folder}/resolv.conf`, text);
-  await restoreNameServer(`${folder}/resolv.conf`);
-  expect(readFileSync(`${folder}/resolv.conf`, "utf8")).toBe(text + added);
+  const directory = mkdtempSync(`${tmpdir()}/weave-resolv-`);
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  writeFileSync(`${directory}/resolv.conf`, text);
+  await restoreNameServer(`${directory}/resolv.conf`);
+  expect(readFileSync(`${directory}/resolv.conf`, "utf8")).toBe(text + added);
 });

@@ -11,13 +11,13 @@ import { Compiler } from "./compiler/compile.ts";
 import { KubernetesObjects } from "./kubernetes-objects.ts";
 import { Objects } from "./objects/objects.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "weave-policy-store-"));
+const directory = mkdtempSync(join(tmpdir(), "weave-policy-store-"));
 let file: string;
 let count = 0;
 beforeEach(() => {
-  file = join(folder, `${count++}.db`);
+  file = join(directory, `${count++}.db`);
 });
-afterAll(() => rmSync(folder, { recursive: true }));
+afterAll(() => rmSync(directory, { recursive: true }));
 
 const none: PolicyObjects = { namespaces: [], pods: [], policies: [], clusterPolicies: [], nodes: [] };
 const removed = { namespaces: [], pods: [], policies: [] };

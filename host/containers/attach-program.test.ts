@@ -8,10 +8,12 @@ import { expect, onTestFinished, test } from "vitest";
 import { installation } from "../program.ts";
 
 test("a request fails while the BPF loader or an object is missing, and does not go on without the program", async () => {
-  using folder = mkdtempDisposableSync(join(tmpdir(), "weave-attach-"));
-  const install = (file: string) => copyFileSync(join(installation, "build", file), join(folder.path, file));
+  using directory = mkdtempDisposableSync(join(tmpdir(), "weave-attach-"));
+  const install = (file: string) => copyFileSync(join(installation, "build", file), join(directory.path, file));
   install("weave-attach");
-  const child = spawn("unshare", ["--net", join(folder.path, "weave-attach")], { stdio: ["pipe", "pipe", "inherit"] });
+  const child = spawn("unshare", ["--net", join(directory.path, "weave-attach")], {
+    stdio: ["pipe", "pipe", "inherit"],
+  });
   onTestFinished(() => void child.kill());
   const answers = createInterface(child.stdout)[Symbol.asyncIterator]();
   const gateLoopback = async () => {

@@ -10,14 +10,14 @@ import { jsonIn } from "../../base/json/values.ts";
 import { type Attachment, hostInterfaceName, type TrackedAttachment, TrackedAttachmentSchema } from "./attachment.ts";
 
 /** Reads the endpoint table, for programs other than the router. While no router runs, rows may be out of date. */
-export function listAttached(folder: string): readonly TrackedAttachment[] {
-  return readRows(folder, TrackedAttachmentSchema);
+export function listAttached(directory: string): readonly TrackedAttachment[] {
+  return readRows(directory, TrackedAttachmentSchema);
 }
 
 /** Reads all rows, and skips invalid files. The port of a skipped file counts as a leftover of a failed attach. */
-export function readRows<Row extends Attachment>(folder: string, schema: v.GenericSchema<unknown, Row>): Row[] {
-  return (readIfAny(() => readdirSync(folder)) ?? []).flatMap((file) => {
-    const { success, output: row } = v.safeParse(schema, jsonIn(readIfAny(() => readFileSync(`${folder}/${file}`))));
+export function readRows<Row extends Attachment>(directory: string, schema: v.GenericSchema<unknown, Row>): Row[] {
+  return (readIfAny(() => readdirSync(directory)) ?? []).flatMap((file) => {
+    const { success, output: row } = v.safeParse(schema, jsonIn(readIfAny(() => readFileSync(`${directory}/${file}`))));
     const isValid = success && file === row.hostInterface && file === hostInterfaceName(row.containerId, row.interface);
     if (!isValid) ignoreError("endpoint-row-is-not-valid");
     return isValid ? [row] : [];
@@ -28,14 +28,14 @@ export function readRows<Row extends Attachment>(folder: string, schema: v.Gener
  * Writes a row atomically. It needs no `fsync`, as no container survives a power failure.
  * @throws the system's error
  */
-export function writeRow(folder: string, row: Attachment): void {
-  mkdirSync(folder, { recursive: true, mode: 0o700 });
-  writeFileSync(`${folder}.new`, JSON.stringify(row), { mode: 0o600 });
-  renameSync(`${folder}.new`, `${folder}/${row.hostInterface}`);
+export function writeRow(directory: string, row: Attachment): void {
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  writeFileSync(`${directory}.new`, JSON.stringify(row), { mode: 0o600 });
+  renameSync(`${directory}.new`, `${directory}/${row.hostInterface}`);
 }
 
-export function removeRow(folder: string, { hostInterface }: Attachment): void {
-  rmSync(`${folder}/${hostInterface}`, { force: true });
+export function removeRow(directory: string, { hostInterface }: Attachment): void {
+  rmSync(`${directory}/${hostInterface}`, { force: true });
 }
 
 function readIfAny<T>(read: () => T): T | undefined {

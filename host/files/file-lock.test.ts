@@ -7,11 +7,11 @@ import { DatabaseSync } from "node:sqlite";
 import { afterAll, expect, test } from "vitest";
 import { takeFileLock } from "./file-lock.ts";
 
-const folder = mkdtempSync(join(tmpdir(), "weave-lock-"));
-afterAll(() => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(join(tmpdir(), "weave-lock-"));
+afterAll(() => rmSync(directory, { recursive: true }));
 
 test("a lock has one holder, and is root's alone to take", () => {
-  const file = join(folder, "lock");
+  const file = join(directory, "lock");
   const first = takeFileLock(file);
   expect(first).toBeDefined();
   expect(statSync(file).mode & 0o777).toBe(0o600);
@@ -23,7 +23,7 @@ test("a lock has one holder, and is root's alone to take", () => {
 });
 
 test("asking again in the process that holds it does not give it up to others", () => {
-  const file = join(folder, "held");
+  const file = join(directory, "held");
   using _held = takeFileLock(file);
   expect(takeFileLock(file)).toBeUndefined();
   const asks = `import { takeFileLock } from "./host/files/file-lock.ts"; console.log(takeFileLock(${JSON.stringify(file)}))`;
@@ -33,7 +33,7 @@ test("asking again in the process that holds it does not give it up to others", 
 });
 
 test("a rival that is only on its way to the lock does not block it, or both would lose", () => {
-  const file = join(folder, "contested");
+  const file = join(directory, "contested");
   using rival = new DatabaseSync(file);
   rival.exec("BEGIN; SELECT * FROM sqlite_schema");
   using held = takeFileLock(file);
@@ -41,5 +41,5 @@ test("a rival that is only on its way to the lock does not block it, or both wou
 });
 
 test("a file that cannot be made is an error, not a lock that is taken", () => {
-  expect(() => takeFileLock(join(folder, "missing/lock"))).toThrow();
+  expect(() => takeFileLock(join(directory, "missing/lock"))).toThrow();
 });

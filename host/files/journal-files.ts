@@ -16,24 +16,24 @@ export interface JournalFiles {
 
 const suffix = ".log";
 
-/** Opens the journals in `folder`. A key is a container id. It may contain "/", which becomes "~" in the file name. */
-export function journalFilesIn(folder: string): JournalFiles {
-  const fileOf = (key: string) => `${folder}/${key.replaceAll("/", "~")}${suffix}`;
-  let hasFolder = existsSync(folder);
+/** Opens the journals in `directory`. A key is a container id. It may contain "/", which becomes "~" in the file name. */
+export function journalFilesIn(directory: string): JournalFiles {
+  const fileOf = (key: string) => `${directory}/${key.replaceAll("/", "~")}${suffix}`;
+  let hasDirectory = existsSync(directory);
   return {
     readAll() {
-      const files = hasFolder ? readdirSync(folder).filter((file) => file.endsWith(suffix)) : [];
+      const files = hasDirectory ? readdirSync(directory).filter((file) => file.endsWith(suffix)) : [];
       const keyOf = (file: string) => file.slice(0, -suffix.length).replaceAll("~", "/");
-      return new Map(files.map((file) => [keyOf(file), readText(`${folder}/${file}`) ?? ""]));
+      return new Map(files.map((file) => [keyOf(file), readText(`${directory}/${file}`) ?? ""]));
     },
     append(key, text) {
-      if (!hasFolder) mkdirSync(folder, { recursive: true, mode: 0o700 });
-      hasFolder = true;
+      if (!hasDirectory) mkdirSync(directory, { recursive: true, mode: 0o700 });
+      hasDirectory = true;
       appendFileSync(fileOf(key), text);
     },
     replace(key, text) {
-      writeFileSync(`${folder}/draft`, text);
-      renameSync(`${folder}/draft`, fileOf(key));
+      writeFileSync(`${directory}/draft`, text);
+      renameSync(`${directory}/draft`, fileOf(key));
     },
     remove: (key) => rmSync(fileOf(key), { force: true }),
   };

@@ -7,16 +7,16 @@ import { allowInIptables, withdrawForwarding } from "./firewall.ts";
 
 /** Makes a variant the program `iptables` until the test ends. Returns the path of its lock. */
 function useVariant(variant: string): string {
-  const folder = mkdtempSync(`${tmpdir()}/xtables-`);
+  const directory = mkdtempSync(`${tmpdir()}/xtables-`);
   onTestFinished(() => {
     vi.unstubAllEnvs();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
   for (const name of ["iptables", "iptables-restore"])
-    symlinkSync(`/usr/sbin/xtables-${variant}-multi`, `${folder}/${name}`);
-  vi.stubEnv("PATH", `${folder}:${process.env["PATH"]}`);
-  vi.stubEnv("XTABLES_LOCKFILE", `${folder}/lock`);
-  return `${folder}/lock`;
+    symlinkSync(`/usr/sbin/xtables-${variant}-multi`, `${directory}/${name}`);
+  vi.stubEnv("PATH", `${directory}:${process.env["PATH"]}`);
+  vi.stubEnv("XTABLES_LOCKFILE", `${directory}/lock`);
+  return `${directory}/lock`;
 }
 
 async function sh(namespace: ScratchNamespace, script: string): Promise<string> {

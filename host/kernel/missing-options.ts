@@ -141,12 +141,12 @@ async function passes(query: Query): Promise<boolean> {
 /** Whether a kernel module is loaded, built in or installed. Also true if that cannot be determined, as in a pod. */
 function mayHaveModule(module: string): boolean {
   if (existsSync(`/sys/module/${module}`)) return true;
-  const folder = `/lib/modules/${release()}`;
+  const directory = `/lib/modules/${release()}`;
   const pathIn = (list: string) =>
-    new RegExp(`^[^:\\n]*/${module}\\.ko[.a-z]*`, "m").exec(readFileSync(`${folder}/${list}`, "utf8"))?.[0];
+    new RegExp(`^[^:\\n]*/${module}\\.ko[.a-z]*`, "m").exec(readFileSync(`${directory}/${list}`, "utf8"))?.[0];
   try {
     const file = pathIn("modules.dep");
-    return file === undefined ? pathIn("modules.builtin") !== undefined : existsSync(resolve(folder, file));
+    return file === undefined ? pathIn("modules.builtin") !== undefined : existsSync(resolve(directory, file));
   } catch {
     return true;
   }

@@ -206,7 +206,7 @@ void configureOutside(Netlink &host, const Words &words, unsigned outside, unsig
 }
 
 /** Returns the directory that contains this executable. */
-std::string ownFolder() {
+std::string ownDirectory() {
   char path[PATH_MAX] = {};
   const char *slash = readlink("/proc/self/exe", path, sizeof path - 1) < 0 ? nullptr : strrchr(path, '/');
   return slash == nullptr ? "" : std::string(path, slash - path);
@@ -217,11 +217,11 @@ class Programs {
  public:
   /** Loads what the request needs. Returns false if weave-bpf did not reply. The next request then tries again. */
   bool prepare(bool needsChecksumGuard) {
-    if (!gate_.hasReply) gate_ = BpfLoading(folder_, "gate").finish();
+    if (!gate_.hasReply) gate_ = BpfLoading(directory_, "gate").finish();
     if (!gate_.hasReply) return false;
     // The checksum guard loads slowly, because libbpf reads all of the kernel's BTF. So start to load it at the first
     // request, to have it ready for the first container.
-    if (!guard_.hasReply && !guardLoading_) guardLoading_.emplace(folder_, "checksum-guard");
+    if (!guard_.hasReply && !guardLoading_) guardLoading_.emplace(directory_, "checksum-guard");
     if (!needsChecksumGuard || guard_.hasReply) return true;
     guard_ = guardLoading_->finish();
     guardLoading_.reset();
@@ -251,7 +251,7 @@ class Programs {
   }
 
  private:
-  const std::string folder_ = ownFolder();
+  const std::string directory_ = ownDirectory();
   BpfObject gate_, guard_;
   std::optional<BpfLoading> guardLoading_;
 };

@@ -5,7 +5,7 @@
 namespace weave {
 namespace {
 
-// loadBpf(folder, name): returns an object with the descriptors by name, a negative errno, or undefined if the loader
+// loadBpf(directory, name): returns an object with the descriptors by name, a negative errno, or undefined if the loader
 // weave-bpf did not reply.
 napi_value loadBpf(napi_env env, napi_callback_info info) {
   const BpfObject object = BpfLoading(textArgument<0>(env, info), textArgument<1>(env, info)).finish();

@@ -71,12 +71,12 @@ struct BpfObject {
 /** A run of weave-bpf. The caller can do other work until it calls `finish`, which it must do once. */
 class BpfLoading {
  public:
-  /** Starts weave-bpf to load `NAME.bpf.o`. Both files must be in `folder`. */
-  BpfLoading(const std::string &folder, const std::string &name) {
+  /** Starts weave-bpf to load `NAME.bpf.o`. Both files must be in `directory`. */
+  BpfLoading(const std::string &directory, const std::string &name) {
     int ends[2];
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) return;
-    std::string program = folder + "/weave-bpf";
-    std::string object = folder + "/" + name + ".bpf.o";
+    std::string program = directory + "/weave-bpf";
+    std::string object = directory + "/" + name + ".bpf.o";
     char *const arguments[] = {program.data(), object.data(), nullptr};
     char *const environment[] = {nullptr};
     posix_spawn_file_actions_t actions;

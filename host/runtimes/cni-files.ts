@@ -24,7 +24,7 @@ import { readText } from "../files/text-file.ts";
 import { installation } from "../program.ts";
 import { run } from "../run.ts";
 
-export interface CniFolders {
+export interface CniDirectories {
   /** Where runtimes look for plugins. */
   readonly binDir: string;
   /** Where runtimes look for network configurations. */
@@ -49,7 +49,7 @@ const behindUs = [
   { type: "bandwidth", capabilities: { bandwidth: true } },
 ];
 
-export function networkFile({ confDir }: Pick<CniFolders, "confDir">): string {
+export function networkFile({ confDir }: Pick<CniDirectories, "confDir">): string {
   return join(confDir, configurationName);
 }
 
@@ -62,7 +62,7 @@ export function hasEntry(file: string): boolean {
 }
 
 /** Installs the CNI plugins in `binDir`. @returns the paths of the installed files */
-export function placePlugins({ binDir }: CniFolders): readonly string[] {
+export function placePlugins({ binDir }: CniDirectories): readonly string[] {
   mkdirSync(binDir, { recursive: true, mode: 0o755 });
   const files = plugins.map((name) => join(binDir, name));
   for (const file of files) placeFile(file, 0o755, { copyOf: executable });
@@ -98,19 +98,19 @@ export interface PlacedNetwork {
 }
 
 /** Installs the network configuration. An existing or disabled file is reused; only a new file gets `ipFamily`. */
-export async function placeNetwork(folders: CniFolders, ipFamily?: IpFamily): Promise<PlacedNetwork> {
-  const file = networkFile(folders);
-  const replaced = weaveNetsFiles(folders);
-  const missing = behindUs.map(({ type }) => type).filter((type) => !hasEntry(join(folders.binDir, type)));
+export async function placeNetwork(directories: CniDirectories, ipFamily?: IpFamily): Promise<PlacedNetwork> {
+  const file = networkFile(directories);
+  const replaced = weaveNetsFiles(directories);
+  const missing = behindUs.map(({ type }) => type).filter((type) => !hasEntry(join(directories.binDir, type)));
   for (const oldFile of replaced) if (oldFile !== file) rmSync(oldFile);
   if (existsSync(file) && !replaced.includes(file)) return { kept: true, missing };
   if (existsSync(file + asideSuffix)) {
     renameSync(file + asideSuffix, file);
     return { kept: true, missing };
   }
-  mkdirSync(folders.confDir, { recursive: true, mode: 0o755 });
+  mkdirSync(directories.confDir, { recursive: true, mode: 0o755 });
   const chained = behindUs.filter(({ type }) => !missing.includes(type));
-  const versions = await versionsOfAll(chained.map(({ type }) => join(folders.binDir, type)));
+  const versions = await versionsOfAll(chained.map(({ type }) => join(directories.binDir, type)));
   placeFile(file, 0o644, configurationText([{ ...ours, ipFamily }, ...chained], versions));
   return { kept: false, missing };
 }
@@ -119,8 +119,8 @@ export async function placeNetwork(folders: CniFolders, ipFamily?: IpFamily): Pr
  * Sets or removes the key `ipFamily` in the installed network configuration, and keeps all other keys.
  * @returns whether the file changed
  */
-export function setNetworkFamily(folders: CniFolders, ipFamily: IpFamily | undefined): boolean {
-  const file = networkFile(folders);
+export function setNetworkFamily(directories: CniDirectories, ipFamily: IpFamily | undefined): boolean {
+  const file = networkFile(directories);
   if (!existsSync(file) || isWeaveNets(file)) return false;
   const network = JSON.parse(readFileSync(file, "utf8")) as { plugins?: { type?: unknown; ipFamily?: unknown }[] };
   const plugin = network.plugins?.find(({ type }) => type === ours.type);
@@ -135,28 +135,28 @@ export function setNetworkFamily(folders: CniFolders, ipFamily: IpFamily | undef
  * `placeNetwork` to restore.
  * @returns false if there was no configuration
  */
-export function putNetworkAside(folders: CniFolders): boolean {
-  const file = networkFile(folders);
+export function putNetworkAside(directories: CniDirectories): boolean {
+  const file = networkFile(directories);
   if (!existsSync(file)) return false;
   renameSync(file, file + asideSuffix);
   return true;
 }
 
 /** Removes the CNI plugins and their network configuration. @returns the removed files */
-export function removeCniFiles(folders: CniFolders): readonly string[] {
-  const removed = cniFiles(folders).filter((file) => existsSync(file));
+export function removeCniFiles(directories: CniDirectories): readonly string[] {
+  const removed = cniFiles(directories).filter((file) => existsSync(file));
   for (const file of removed) rmSync(file, { force: true });
   return removed;
 }
 
 /** Returns a fingerprint of the plugins and the configuration. It changes when one of them is added or replaced. */
-export function inodesOfCniFiles(folders: CniFolders): string {
-  return String(cniFiles(folders).map((file) => lstatSync(file, { throwIfNoEntry: false })?.ino));
+export function inodesOfCniFiles(directories: CniDirectories): string {
+  return String(cniFiles(directories).map((file) => lstatSync(file, { throwIfNoEntry: false })?.ino));
 }
 
-function cniFiles(folders: CniFolders): readonly string[] {
-  const file = networkFile(folders);
-  return [file, file + asideSuffix, ...plugins.map((name) => join(folders.binDir, name))];
+function cniFiles(directories: CniDirectories): readonly string[] {
+  const file = networkFile(directories);
+  return [file, file + asideSuffix, ...plugins.map((name) => join(directories.binDir, name))];
 }
 
 const cniVersions = ["0.4.0", "1.0.0", "1.1.0"];
@@ -189,7 +189,7 @@ async function versionsOf(plugin: string): Promise<readonly string[]> {
 }
 
 /** Returns the unmodified configuration files of the original Weave Net. They would give pods no default route. */
-export function weaveNetsFiles({ confDir }: Pick<CniFolders, "confDir">): readonly string[] {
+export function weaveNetsFiles({ confDir }: Pick<CniDirectories, "confDir">): readonly string[] {
   return [configurationName, olderName].map((name) => join(confDir, name)).filter(isWeaveNets);
 }
 
@@ -213,7 +213,7 @@ const weaveNets = [true, false].flatMap((hairpinMode) => {
  * Returns the configuration files that runtimes prefer to weave's, because they use the first file in name order.
  * A Multus configuration that mentions weave is left out: it is first on purpose, and delegates to weave.
  */
-export function earlierNetworks({ confDir }: Pick<CniFolders, "confDir">): readonly string[] {
+export function earlierNetworks({ confDir }: Pick<CniDirectories, "confDir">): readonly string[] {
   const names = existsSync(confDir) ? readdirSync(confDir) : [];
   return names
     .filter((name) => /\.(conf|conflist|json)$/.test(name) && name < configurationName)

@@ -154,8 +154,8 @@ function isRuntimeName(text: string): boolean {
 }
 
 function isOnPath(program: string): boolean {
-  const folders = (process.env["PATH"] ?? "").split(":");
-  return folders.some((folder) => folder !== "" && existsSync(`${folder}/${program}`));
+  const directories = (process.env["PATH"] ?? "").split(":");
+  return directories.some((directory) => directory !== "" && existsSync(`${directory}/${program}`));
 }
 
 async function checkNotHost(text: string, container: Container): Promise<Container> {

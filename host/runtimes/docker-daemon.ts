@@ -54,8 +54,8 @@ export function isDockerRunning(): boolean {
 
 /** Whether dockerd is installed in the PATH but is not running. */
 export function isDockerStopped(): boolean {
-  const folders = (process.env["PATH"] ?? "").split(":");
-  return folders.some((folder) => existsSync(`${folder}/dockerd`)) && !isDockerRunning();
+  const directories = (process.env["PATH"] ?? "").split(":");
+  return directories.some((directory) => existsSync(`${directory}/dockerd`)) && !isDockerRunning();
 }
 
 /** Parses the text of /proc/net/unix, in which the flag 0x10000 marks a listening socket (proc_net(5)). */

@@ -12,6 +12,6 @@ openssl ca -batch -notext -config ca.conf -name own -cert ca.pem -keyfile ca.key
   -startdate 20200101000000Z -enddate "$(date -u -d "$2 days" +%Y%m%d%H%M%SZ)" -in request.pem -out fullchain.pem`;
 
 /** Writes `fullchain.pem` and `privkey.pem`, and the first time `ca.pem`. With negative `days` the certificate has expired. */
-export function issueCertificate(folder: string, name: string, days = 2): void {
-  execFileSync("sh", ["-c", script, "sh", name, String(days)], { cwd: folder, stdio: "pipe" });
+export function issueCertificate(directory: string, name: string, days = 2): void {
+  execFileSync("sh", ["-c", script, "sh", name, String(days)], { cwd: directory, stdio: "pipe" });
 }

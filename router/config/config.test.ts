@@ -8,12 +8,12 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { formatToken } from "../../mesh/members/invitation.ts";
 import { readConfig } from "./config.ts";
 
-const folder = mkdtempSync(`${tmpdir()}/weave-config-`);
-afterAll(() => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(`${tmpdir()}/weave-config-`);
+afterAll(() => rmSync(directory, { recursive: true }));
 
 function read(words: readonly string[], file = "", environment: Record<string, string> = {}) {
-  writeFileSync(`${folder}/weave.conf`, file);
-  return readConfig({ arguments: words, environment, file: `${folder}/weave.conf`, hostName: "h1" });
+  writeFileSync(`${directory}/weave.conf`, file);
+  return readConfig({ arguments: words, environment, file: `${directory}/weave.conf`, hostName: "h1" });
 }
 
 function codeOf(words: readonly string[], file = ""): string {
@@ -124,10 +124,12 @@ describe("configuration", () => {
 
   test("a password comes from the environment or a file, the file first, and its first line only", () => {
     const environment = { WEAVE_PASSWORD: "the password from the environment" };
-    writeFileSync(`${folder}/password`, "the password from the file\nmore\n");
+    writeFileSync(`${directory}/password`, "the password from the file\nmore\n");
     expect(read([], "", environment).password).toBe(environment.WEAVE_PASSWORD);
-    expect(read([`--password-file=${folder}/password`], "", environment).password).toBe("the password from the file");
-    expect(codeOf([`--password-file=${folder}/none`])).toBe("CONFIG_FILE_UNREADABLE");
+    expect(read([`--password-file=${directory}/password`], "", environment).password).toBe(
+      "the password from the file",
+    );
+    expect(codeOf([`--password-file=${directory}/none`])).toBe("CONFIG_FILE_UNREADABLE");
   });
 
   test("a cipher is not named for an open mesh, which is not encrypted", () => {
@@ -144,7 +146,7 @@ describe("configuration", () => {
   });
 
   test("a password file that everybody can read is told", () => {
-    const file = `${folder}/password`;
+    const file = `${directory}/password`;
     writeFileSync(file, `${"secret".repeat(4)}\n`);
     chmodSync(file, 0o640);
     expect(read([`--password-file=${file}`]).warnings).toEqual([]);

@@ -22,23 +22,23 @@ interface Answer {
 }
 
 describe("the map's server", () => {
-  let folder = "";
+  let directory = "";
   let server: MapServer;
   let address: URL;
   const start = async () => {
-    const options = { port: 0, self: "02:00:00:00:00:01", keyFile: `${folder}/map.key` };
+    const options = { port: 0, self: "02:00:00:00:00:01", keyFile: `${directory}/map.key` };
     server = new MapServer(options, handlers, (error) => {
       throw error;
     });
     address = new URL((await server.link()).url);
   };
   beforeEach(async () => {
-    folder = mkdtempSync(`${tmpdir()}/weave-map-`);
+    directory = mkdtempSync(`${tmpdir()}/weave-map-`);
     await start();
   });
   afterEach(() => {
     server.close();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   function ask(path: string, headers: Readonly<Record<string, string>> = {}, method = "GET"): Promise<Answer> {
@@ -106,19 +106,19 @@ describe("the map's server", () => {
 
   test("a session outlives the router, but not its key, which only root reads", async () => {
     const session = sessionOf(await exchange((await server.link()).url));
-    expect(statSync(`${folder}/map.key`).mode & 0o777).toBe(0o600);
+    expect(statSync(`${directory}/map.key`).mode & 0o777).toBe(0o600);
     server.close();
     await start();
     expect((await ask("/v1/map", session)).status).toBe(200);
     server.close();
-    rmSync(`${folder}/map.key`);
+    rmSync(`${directory}/map.key`);
     await start();
     expect((await ask("/v1/map", session)).status).toBe(401);
   });
 
   test("a key file that a crash has cut short is replaced", () => {
-    writeFileSync(`${folder}/short.key`, "");
-    expect(mapKeyIn(`${folder}/short.key`)).toHaveLength(32);
+    writeFileSync(`${directory}/short.key`, "");
+    expect(mapKeyIn(`${directory}/short.key`)).toHaveLength(32);
   });
 
   test("answers GET of what the page needs, and nothing else", async () => {
@@ -143,7 +143,7 @@ describe("the map's server", () => {
   });
 
   const atSamePort = (keyFile: string) =>
-    new MapServer({ port: Number(address.port), self: "n", keyFile: `${folder}/${keyFile}` }, handlers, () => {});
+    new MapServer({ port: Number(address.port), self: "n", keyFile: `${directory}/${keyFile}` }, handlers, () => {});
 
   test("if the port is taken, the link names another one", async () => {
     const second = atSamePort("map.key");

@@ -41,7 +41,7 @@ export interface MapOptions {
 }
 
 /** Where `prepare-clone.sh` builds the page. */
-const folder = `${installation}/build/map`;
+const directory = `${installation}/build/map`;
 const shown = ["GET /v1/map", "GET /v1/members", "GET /v1/routes", "GET /v1/services"] as const;
 const connectionsMax = 64;
 const guardedPortsMax = 16;
@@ -198,7 +198,7 @@ async function sendFile(response: ServerResponse, path: string): Promise<void> {
   const content =
     name === undefined
       ? undefined
-      : await readFile(join(folder, name)).catch(fallBackTo(undefined, "map-file-is-unreadable"));
+      : await readFile(join(directory, name)).catch(fallBackTo(undefined, "map-file-is-unreadable"));
   if (name === undefined || content === undefined)
     return refuse(response, 404, path === "/" ? "the page is not built yet; weave map builds it" : "no such file");
   response.writeHead(200, {

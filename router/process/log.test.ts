@@ -5,14 +5,14 @@ import { tmpdir } from "node:os";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { rotatingFile } from "./log.ts";
 
-function folder(): string {
+function directory(): string {
   const made = mkdtempSync(`${tmpdir()}/weave-log-`);
   onTestFinished(() => rmSync(made, { recursive: true }));
   return made;
 }
 
 test("a full file becomes .1, and five old ones are kept", () => {
-  const file = `${folder()}/router.log`;
+  const file = `${directory()}/router.log`;
   const sink = rotatingFile(file, 10);
   for (let line = 0; line < 9; line++) sink.write(`line ${line}\n`);
   expect(readFileSync(file, "utf8")).toBe("line 8\n");
@@ -21,7 +21,7 @@ test("a full file becomes .1, and five old ones are kept", () => {
 });
 
 test("when the next file cannot be made lines are lost, nothing else is written to, and it goes on", () => {
-  const file = `${folder()}/router.log`;
+  const file = `${directory()}/router.log`;
   const complaint = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   onTestFinished(() => complaint.mockRestore());
   const sink = rotatingFile(file, 10);
@@ -36,7 +36,7 @@ test("when the next file cannot be made lines are lost, nothing else is written 
 });
 
 test("a line for which the disk has too little room is left out, so that the next line is whole", () => {
-  const file = `${folder()}/router.log`;
+  const file = `${directory()}/router.log`;
   const program = `import { rotatingFile } from ${JSON.stringify(`${import.meta.dirname}/log.ts`)};
     const sink = rotatingFile(process.argv[1]);
     for (const line of ["line 0\\n", "line 1\\n"]) sink.write(line);`;

@@ -7,21 +7,21 @@ import { runPaths } from "../../api/paths.ts";
 import { assertSameRole, recordRole } from "./role.ts";
 import { openStateDirectory, type ProcessRole, removeState, roles } from "./state-dir.ts";
 
-let folder = "";
+let directory = "";
 beforeEach(() => {
-  folder = mkdtempSync(`${tmpdir()}/weave-role-`);
+  directory = mkdtempSync(`${tmpdir()}/weave-role-`);
 });
-afterEach(() => rmSync(folder, { recursive: true, force: true }));
+afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
-const paths = () => runPaths({ WEAVE_RUN_DIR: folder });
+const paths = () => runPaths({ WEAVE_RUN_DIR: directory });
 const configOf = (role: ProcessRole) => ({
   kubernetes: role === "host" ? undefined : role,
-  stateDirectory: `${folder}/state`,
+  stateDirectory: `${directory}/state`,
 });
 
 function openState(role: ProcessRole, machineId = "first"): void {
   const machine = { "machine-id": machineId };
-  using _state = openStateDirectory({ path: `${folder}/state`, machine, identity: "keep", role });
+  using _state = openStateDirectory({ path: `${directory}/state`, machine, identity: "keep", role });
 }
 
 function acceptedRoles(): readonly ProcessRole[] {
@@ -43,7 +43,7 @@ describe.each(roles)("%s", (role) => {
     expect(acceptedRoles()).toEqual([role]);
     openState(role, "second");
     expect(acceptedRoles()).toEqual([role]);
-    removeState(`${folder}/state`);
+    removeState(`${directory}/state`);
     expect(acceptedRoles()).toEqual(roles);
   });
 
@@ -60,7 +60,9 @@ describe.each(roles)("%s", (role) => {
       mount -t tmpfs tmpfs /usr/libexec; install -D /bin/echo /usr/libexec/weave/build/weave-datapath
       sleep() { echo waits; exit; }
       . deploy/image/weave-datapath`;
-    const { stdout, stderr } = spawnSync("unshare", ["--mount", "sh", "-ec", pod, "sh", folder], { encoding: "utf8" });
+    const { stdout, stderr } = spawnSync("unshare", ["--mount", "sh", "-ec", pod, "sh", directory], {
+      encoding: "utf8",
+    });
     expect(stdout.trim(), stderr).toBe(role === "host" ? "waits" : "started");
   });
 });

@@ -251,10 +251,10 @@ function readLine(path: string): string | undefined {
 
 /** The UUID of the root file system, if it is on a disk of its own. */
 function bootDisk(): string | undefined {
-  const folder = "/dev/disk/by-uuid";
+  const directory = "/dev/disk/by-uuid";
   try {
     const device = statSync("/").dev;
-    return readdirSync(folder).find((uuid) => statSync(`${folder}/${uuid}`).rdev === device);
+    return readdirSync(directory).find((uuid) => statSync(`${directory}/${uuid}`).rdev === device);
   } catch {
     return undefined;
   }

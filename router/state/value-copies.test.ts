@@ -9,9 +9,9 @@ import { copyValues, exchangeValues, valueFilesIn } from "./value-copies.ts";
 const keyOf = (version: number) => `${valuesDomain.kind}/${version}`;
 
 test("each restore of one backup gets the newest record back, and none that was deleted in between", () => {
-  const folder = mkdtempSync(`${tmpdir()}/weave-values-`);
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const copies = valueFilesIn(`${folder}/values`);
+  const directory = mkdtempSync(`${tmpdir()}/weave-values-`);
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const copies = valueFilesIn(`${directory}/values`);
   const restored = () => {
     const store = new MemoryDisk();
     store.write([{ key: keyOf(1), value: Uint8Array.of(1) }]);

@@ -38,23 +38,23 @@ export function copyValues(writes: readonly DurableWrite[], copies: Writable): v
 }
 
 /**
- * Returns a store that keeps each record in a file of `folder`. Any member can write values, so a write fails rather
+ * Returns a store that keeps each record in a file of `directory`. Any member can write values, so a write fails rather
  * than leave less than `freeBytesMin` for the endpoint table and other users of the file system.
  */
-export function valueFilesIn(folder: string): Writable {
-  mkdirSync(folder, { recursive: true, mode: 0o700 });
-  const fileOf = (key: string) => `${folder}/${encodeURIComponent(key)}`;
+export function valueFilesIn(directory: string): Writable {
+  mkdirSync(directory, { recursive: true, mode: 0o700 });
+  const fileOf = (key: string) => `${directory}/${encodeURIComponent(key)}`;
   return {
-    keys: () => readdirSync(folder).map(decodeURIComponent),
+    keys: () => readdirSync(directory).map(decodeURIComponent),
     get: (key) => readFileSync(fileOf(key)),
     write(writes) {
       for (const { key, value } of writes) {
         if (value === undefined) rmSync(fileOf(key), { force: true });
         else {
-          const { bavail, bsize } = statfsSync(folder);
-          if (bavail * bsize < freeBytesMin) throw new Error(`${folder} is too full`);
-          writeFileSync(`${folder}.new`, value);
-          renameSync(`${folder}.new`, fileOf(key));
+          const { bavail, bsize } = statfsSync(directory);
+          if (bavail * bsize < freeBytesMin) throw new Error(`${directory} is too full`);
+          writeFileSync(`${directory}.new`, value);
+          renameSync(`${directory}.new`, fileOf(key));
         }
       }
     },

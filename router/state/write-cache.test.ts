@@ -11,13 +11,13 @@ const put = (key: string, bytes = 1): DurableWrite => ({ key, value: new Uint8Ar
 const remove = (key: string): DurableWrite => ({ key, value: undefined, isCache: true });
 
 function setUp(journalName = "journal") {
-  const folder = mkdtempSync(`${tmpdir()}/weave-cache-`);
-  const store = SqliteStore.open(`${folder}/weave.db`);
+  const directory = mkdtempSync(`${tmpdir()}/weave-cache-`);
+  const store = SqliteStore.open(`${directory}/weave.db`);
   onTestFinished(() => {
     store.close();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
-  const file = `${folder}/${journalName}`;
+  const file = `${directory}/${journalName}`;
   const launch = () => new WriteCache(store, new JournalFile(file), { after: () => () => {} });
   return { store, file, launch, cache: launch() };
 }

@@ -91,7 +91,7 @@ function recordsOn(lab: Lab, host: string): ReadonlySet<unknown> {
 }
 
 function stateFile(lab: Lab, host: string, name: string): string {
-  return join(hostNamed(lab, host).folder, "state", name);
+  return join(hostNamed(lab, host).directory, "state", name);
 }
 
 async function weave(lab: Lab, host: string, ...words: string[]): Promise<string> {

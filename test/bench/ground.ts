@@ -40,7 +40,7 @@ export class Ground implements AsyncDisposable {
   /** All three. */
   readonly hosts: readonly Host[];
   /** For keys and configuration. */
-  readonly folder: string;
+  readonly directory: string;
   readonly #namespaces: readonly string[];
   readonly #processes: number[] = [];
 
@@ -55,7 +55,7 @@ export class Ground implements AsyncDisposable {
     this.third = place(3);
     this.hosts = [...this.places, this.third];
     this.#namespaces = ["h1", "h2", "h3", "c1", "c2"].map(name);
-    this.folder = mkdtempSync(`${tmpdir()}/weave-bench-`);
+    this.directory = mkdtempSync(`${tmpdir()}/weave-bench-`);
   }
 
   static async make(): Promise<Ground> {
@@ -126,7 +126,7 @@ export class Ground implements AsyncDisposable {
     words: readonly string[],
     environment: Readonly<Record<string, string>> = {},
   ): Promise<number> {
-    const logFile = `${this.folder}/programs.log`;
+    const logFile = `${this.directory}/programs.log`;
     const pid = await runInBackground(program, words, { netns, logFile, environment });
     this.adopt(pid);
     return pid;
@@ -149,7 +149,7 @@ export class Ground implements AsyncDisposable {
       for (const pid of stdout.match(/\d+/g) ?? []) signalProcess(Number(pid), "SIGKILL");
       await run("ip", ["netns", "del", name], { acceptStatus: [0, 1] });
     }
-    rmSync(this.folder, { recursive: true, force: true });
+    rmSync(this.directory, { recursive: true, force: true });
   }
 }
 

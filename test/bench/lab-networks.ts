@@ -8,7 +8,7 @@ import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { run, runInBackground } from "../../host/run.ts";
 import { entryInto, labRun } from "../../weave-cli/lab/exec.ts";
 import { labStart } from "../../weave-cli/lab/power.ts";
-import { hostNamed, hostsOf, type Lab, labFolder } from "../../weave-cli/lab/state.ts";
+import { hostNamed, hostsOf, type Lab, labDirectory } from "../../weave-cli/lab/state.ts";
 import { attachContainers, awaitConnections, startHosts } from "../../weave-cli/lab/up.ts";
 import { builtBy } from "./programs.ts";
 import { confined } from "./tailscale.ts";
@@ -50,7 +50,7 @@ export function inside(lab: Lab) {
     /** It ends with its host. */
     start: async (member: string, ...words: string[]) => {
       const { args, environment } = await entryInto(request(member, words));
-      await runInBackground("nsenter", args, { environment, logFile: join(labFolder(lab.name), `${member}.log`) });
+      await runInBackground("nsenter", args, { environment, logFile: join(labDirectory(lab.name), `${member}.log`) });
     },
     pings: async (member: string, address: string) => (await exec(member, "ping", "-c1", "-W1", address)).status === 0,
     /** Empty without an answer. */
@@ -139,24 +139,25 @@ export const nebulaWith = (name: string, settings: object): Network => ({
   async start(lab) {
     const programs = await builtBy("nebula.sh");
     const { start, lookUp } = inside(lab);
-    const folder = join(labFolder(lab.name), "nebula");
-    mkdirSync(folder);
+    const directory = join(labDirectory(lab.name), "nebula");
+    mkdirSync(directory);
     const certify = (node: string, ...words: string[]) =>
       run(`${programs}/nebula-cert`, [
         ...words,
         "-name",
         node,
         "-out-crt",
-        `${folder}/${node}.crt`,
+        `${directory}/${node}.crt`,
         "-out-key",
-        `${folder}/${node}.key`,
+        `${directory}/${node}.key`,
       ]);
     const nodes: string[] = [];
     const addressOf = (node: string) => `10.203.0.${nodes.indexOf(node) + 1}`;
-    const boot = (host: string, node = host) => start(host, `${programs}/nebula`, "-config", `${folder}/${node}.json`);
+    const boot = (host: string, node = host) =>
+      start(host, `${programs}/nebula`, "-config", `${directory}/${node}.json`);
     const add = async (host: string, node: string) => {
       nodes.push(node);
-      const authority = ["-ca-crt", `${folder}/ca.crt`, "-ca-key", `${folder}/ca.key`];
+      const authority = ["-ca-crt", `${directory}/ca.crt`, "-ca-key", `${directory}/ca.key`];
       await certify(node, "sign", ...authority, "-networks", `${addressOf(node)}/24`);
       const lighthouse = addressOf(server);
       const role =
@@ -172,7 +173,7 @@ export const nebulaWith = (name: string, settings: object): Network => ({
             };
       const anyHost = { port: "any", proto: "any", host: "any" };
       const configuration = {
-        pki: { ca: `${folder}/ca.crt`, cert: `${folder}/${node}.crt`, key: `${folder}/${node}.key` },
+        pki: { ca: `${directory}/ca.crt`, cert: `${directory}/${node}.crt`, key: `${directory}/${node}.key` },
         ...role,
         listen: { host: "0.0.0.0", port: node === host ? 4242 : 0 },
         punchy: { punch: true, respond: true },
@@ -180,7 +181,7 @@ export const nebulaWith = (name: string, settings: object): Network => ({
         tun: { disabled: node !== host },
         firewall: { outbound: [anyHost], inbound: [anyHost] },
       };
-      writeFileSync(`${folder}/${node}.json`, JSON.stringify(configuration));
+      writeFileSync(`${directory}/${node}.json`, JSON.stringify(configuration));
       await boot(host, node);
     };
     await certify("ca", "ca");

@@ -6,7 +6,7 @@ import { existsSync, mkdirSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { run } from "../../host/run.ts";
 
-const folder = fileURLToPath(new URL("../../build/bench", import.meta.url));
+const directory = fileURLToPath(new URL("../../build/bench", import.meta.url));
 const installMsMax = 600_000;
 
 export interface GoProgram {
@@ -19,7 +19,7 @@ export interface GoProgram {
 }
 
 export async function goProgram({ variable, module, name }: GoProgram): Promise<string> {
-  const target = `${folder}/${module.slice(module.lastIndexOf("@") + 1)}`;
+  const target = `${directory}/${module.slice(module.lastIndexOf("@") + 1)}`;
   const path = process.env[variable] || `${target}/${name}`;
   if (existsSync(path)) return path;
   if (process.env[variable]) throw new Error(`${variable} names ${path}, which does not exist`);

@@ -58,13 +58,13 @@ export const nebula: Row = {
   async start(ground) {
     const programs = await builtBy("nebula.sh");
     const [program, certifier] = [`${programs}/nebula`, `${programs}/nebula-cert`];
-    const { folder } = ground;
-    const [authority, authorityKey] = [`${folder}/ca.crt`, `${folder}/ca.key`];
+    const { directory } = ground;
+    const [authority, authorityKey] = [`${directory}/ca.crt`, `${directory}/ca.key`];
     await run(certifier, ["ca", "-name", "bench", "-out-crt", authority, "-out-key", authorityKey]);
     const processes: number[] = [];
     const link = (index: number) => `nebula${index + 1}`;
     for (const [index, { host }] of ground.hosts.entries()) {
-      const own = `${folder}/nebula-${index + 1}`;
+      const own = `${directory}/nebula-${index + 1}`;
       const signed = ["-name", `h${index + 1}`, "-networks", `10.203.0.${index + 1}/24`];
       const routed = ["-unsafe-networks", `10.202.${index + 1}.0/24`];
       const files = ["-out-crt", `${own}.crt`, "-out-key", `${own}.key`];

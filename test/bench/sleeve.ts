@@ -31,7 +31,7 @@ export function ours(row: OurRow): Row {
     withProgram: (other) => ours({ ...row, program: other }),
     async start(ground) {
       const [one, two] = ground.places;
-      const password = `${ground.folder}/password`;
+      const password = `${ground.directory}/password`;
       writeFileSync(password, "the password of the benchmark\n", { mode: 0o600 });
       const common = [
         `--fast-path=${path === "fast" ? "auto" : "off"}`,
@@ -59,9 +59,9 @@ export function ours(row: OurRow): Row {
 
 async function launch(ground: Ground, index: number, program: string, words: readonly string[]): Promise<void> {
   const { host } = ground.hosts[index] as Host;
-  const folder = folderOf(ground, index);
-  mkdirSync(folder, { recursive: true });
-  const own = [`--state-dir=${folder}/state`, `--log-file=${folder}/router.log`, `--name=h${index + 1}`];
+  const directory = directoryOf(ground, index);
+  mkdirSync(directory, { recursive: true });
+  const own = [`--state-dir=${directory}/state`, `--log-file=${directory}/router.log`, `--name=h${index + 1}`];
   const quiet = ["--metrics-address=off"];
   await ground.start(
     host,
@@ -108,9 +108,9 @@ async function status(
   }
 }
 
-const folderOf = (ground: Ground, index: number) => `${ground.folder}/h${index + 1}`;
+const directoryOf = (ground: Ground, index: number) => `${ground.directory}/h${index + 1}`;
 
 const environmentOf = (ground: Ground, index: number) => ({
-  WEAVE_RUN_DIR: `${folderOf(ground, index)}/run`,
-  WEAVE_MACHINE_FACTS: folderOf(ground, index),
+  WEAVE_RUN_DIR: `${directoryOf(ground, index)}/run`,
+  WEAVE_MACHINE_FACTS: directoryOf(ground, index),
 });

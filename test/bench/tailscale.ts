@@ -24,10 +24,10 @@ export const tailscale: Row = {
     await ground.start(third.host, `${programs}/tailscale-control`, [third.address]);
     const processes: number[] = [];
     for (const [index, { host }] of ground.hosts.entries()) {
-      const own = `${ground.folder}/tailscale-${index + 1}`;
+      const own = `${ground.directory}/tailscale-${index + 1}`;
       const socket = `--socket=${own}.sock`;
       const daemon = [`${programs}/tailscaled`, socket, `--statedir=${own}`, "--port=41641", "--no-logs-no-support"];
-      const environment = { TS_DEBUG_MTU: String(containerMtu), TS_LOGS_DIR: ground.folder, NO_PROXY: "*" };
+      const environment = { TS_DEBUG_MTU: String(containerMtu), TS_LOGS_DIR: ground.directory, NO_PROXY: "*" };
       processes.push(await ground.start(host, "unshare", [...confined, ...daemon], environment));
       await awaitLink(host, link);
       const login = [`--login-server=http://${third.address}:9911`, `--hostname=h${index + 1}`, "--timeout=60s"];

@@ -21,10 +21,10 @@ interface Sample {
   readonly store: Readonly<Record<string, string>>;
 }
 
-const folder = join(import.meta.dirname, "samples");
+const directory = join(import.meta.dirname, "samples");
 
-test.each(readdirSync(folder))("every record in the store of %s is still read", (file) => {
-  const sample = JSON.parse(readFileSync(join(folder, file), "utf8")) as Sample;
+test.each(readdirSync(directory))("every record in the store of %s is still read", (file) => {
+  const sample = JSON.parse(readFileSync(join(directory, file), "utf8")) as Sample;
   const stored = new Map(Object.entries(sample.store).map(([key, text]) => [key, Buffer.from(text, "base64")]));
   const keys = (prefix: string) => [...stored.keys()].filter((key) => key.startsWith(prefix)).toSorted();
   const durable = { get: (key: string) => stored.get(key), keys };

@@ -85,10 +85,10 @@ test("the checksum guard finds an offloaded checksum in this kernel's sk_buff", 
 });
 
 test("a pod reaches a Service whose pod is on another host", async () => {
-  const [pod, folder] = [await scratchNamespace("pod"), mkdtempSync("/tmp/cni-")];
-  symlinkSync(`${installation}/build/weave-cni`, `${folder}/weave-net`);
+  const [pod, directory] = [await scratchNamespace("pod"), mkdtempSync("/tmp/cni-")];
+  symlinkSync(`${installation}/build/weave-cni`, `${directory}/weave-net`);
   const config = { cniVersion: "1.0.0", name: "weave", type: "weave-net", isDefaultGateway: true, ipMasq: true };
-  const call = cniCaller(() => lab.name, "h1", folder);
+  const call = cniCaller(() => lab.name, "h1", directory);
   expect(await call({ command: "ADD", container: "pod", netns: pod.path, config })).toMatchObject({ status: 0 });
   const rule = `ip daddr 10.96.0.1 dnat to ${lab.address("h2c1")}`;
   await lab.ok("h1", "nft", `table ip proxy { chain in { type nat hook prerouting priority dstnat; ${rule}; }; }`);

@@ -66,8 +66,8 @@ export async function runVm(vm: Vm, debianPackage: string): Promise<string | und
   return report;
 }
 
-async function bundle(testFile: string, workFolder: string, program: string): Promise<void> {
-  const [input, runner] = [join(workFolder, "main.js"), join(here, "runner.ts")];
+async function bundle(testFile: string, workDirectory: string, program: string): Promise<void> {
+  const [input, runner] = [join(workDirectory, "main.js"), join(here, "runner.ts")];
   writeFileSync(input, `import "${resolve(testFile)}"; import { runTests } from "${runner}"; await runTests();`);
   const resolveId = (id: string, importer?: string) => (id === "vitest" && importer !== runner ? runner : null);
   await build({

@@ -14,7 +14,7 @@ import { usageOf } from "./usage.ts";
 
 export interface Site {
   /** In memory. */
-  readonly folder: string;
+  readonly directory: string;
   /** The root file system of a new machine. */
   readonly files: string;
   readonly packages: string;
@@ -41,7 +41,7 @@ export class Host {
   touchedBy: EventKind | undefined;
   readonly #number: number;
   readonly #site: Site;
-  readonly #folder: string;
+  readonly #directory: string;
   #machine: Machine | undefined;
 
   /** `number` is from 1, and is never used again. */
@@ -50,7 +50,7 @@ export class Host {
     this.underlayAddress = `198.18.${number >> 8}.${number & 255}`;
     this.#number = number;
     this.#site = site;
-    this.#folder = join(site.folder, this.name);
+    this.#directory = join(site.directory, this.name);
   }
 
   get machine(): Machine {
@@ -74,13 +74,13 @@ export class Host {
       rm -f root/etc/resolv.conf; echo nameserver ${gateway} >root/etc/resolv.conf
       mount -t tmpfs -o size=${diskSize} tmpfs disk
       for part in lib log; do mkdir disk/$part root/var/$part/weave && mount --bind disk/$part root/var/$part/weave; done`;
-    await run("sh", ["-euc", script, "sh", this.#folder, this.#site.files], { timeoutMs: defaultTimeoutMs });
+    await run("sh", ["-euc", script, "sh", this.#directory, this.#site.files], { timeoutMs: defaultTimeoutMs });
   }
 
   async boot(): Promise<void> {
     const { network, packages } = this.#site;
     const name = `${network}-${this.name}`;
-    this.#machine = await Machine.boot(name, join(this.#folder, "root"), packages, { persistent: true });
+    this.#machine = await Machine.boot(name, join(this.#directory, "root"), packages, { persistent: true });
     const [high, low] = [this.#number >> 8, this.#number & 255];
     const mac = `02:00:00:00:${high.toString(16)}:${low.toString(16)}`;
     const input = `link add ${this.name} up master switch type veth peer name eth0 address ${mac} netns ${name}`;
@@ -108,7 +108,7 @@ export class Host {
 
   async destroy(): Promise<void> {
     await this.cutPower();
-    await run("umount", ["--lazy", this.#folder], { acceptStatus: [0, 1, 32], timeoutMs: defaultTimeoutMs });
+    await run("umount", ["--lazy", this.#directory], { acceptStatus: [0, 1, 32], timeoutMs: defaultTimeoutMs });
   }
 
   weave(...words: string[]): Promise<string> {
@@ -130,14 +130,14 @@ export class Host {
 
   /** Returns the function that frees the space again. */
   async fillDisk(): Promise<() => void> {
-    const filler = join(this.#folder, "disk/filler");
+    const filler = join(this.#directory, "disk/filler");
     await run("dd", ["if=/dev/zero", `of=${filler}`, "bs=64k"], { acceptStatus: [1], timeoutMs: defaultTimeoutMs });
     return () => rmSync(filler);
   }
 
-  saveLogs(folder: string): void {
-    mkdirSync(folder, { recursive: true });
-    cpSync(join(this.#folder, "disk/log"), join(folder, this.name), { recursive: true });
+  saveLogs(directory: string): void {
+    mkdirSync(directory, { recursive: true });
+    cpSync(join(this.#directory, "disk/log"), join(directory, this.name), { recursive: true });
   }
 
   /** Null if the host or one of weave's processes is down. */

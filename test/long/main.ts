@@ -41,8 +41,8 @@ if (process.getuid?.() !== 0) refuse("run this command as root");
 
 const say = (text: string) => console.error(`${new Date().toISOString().slice(11, 19)} ${text}`);
 // A new, empty folder in memory.
-const folder = tmpdir();
-mkdirSync(join(folder, "packages"));
+const directory = tmpdir();
+mkdirSync(join(directory, "packages"));
 mkdirSync(out, { recursive: true });
 const programs = ["systemd-nspawn", "mmdebstrap", "dnsmasq", "busybox", "nft", "curl"];
 if ((await Promise.all(programs.map((program) => isInstalled(program)))).includes(false)) {
@@ -52,10 +52,10 @@ if ((await Promise.all(programs.map((program) => isInstalled(program)))).include
   await run("sh", ["-c", install], { timeoutMs: 900_000, environment: { DEBIAN_FRONTEND: "noninteractive" } });
 }
 if (options.package === undefined) say("building the package");
-const packageFile = options.package ?? (await buildPackage(join(folder, "built")));
+const packageFile = options.package ?? (await buildPackage(join(directory, "built")));
 say("preparing the machines' root file system");
 const files = await machineFiles(12, ["busybox-static", "curl", "docker.io"]);
-const mesh = new Mesh({ folder, files, packages: join(folder, "packages"), network: basename(folder) });
+const mesh = new Mesh({ directory, files, packages: join(directory, "packages"), network: basename(directory) });
 await mesh.up(packageFile, say);
 
 const samples = join(out, "samples.jsonl");

@@ -39,10 +39,10 @@ export class Mesh {
   }
 
   async up(packageFile: string, say: (text: string) => void): Promise<void> {
-    const { folder } = this.#site;
-    await run("dpkg-deb", ["--raw-extract", packageFile, join(folder, "release")], { timeoutMs: defaultTimeoutMs });
+    const { directory } = this.#site;
+    await run("dpkg-deb", ["--raw-extract", packageFile, join(directory, "release")], { timeoutMs: defaultTimeoutMs });
     await this.#release();
-    await this.#underlay.build(folder);
+    await this.#underlay.build(directory);
     say(`installing ${hostCount} hosts`);
     const installed = await Promise.allSettled(this.hosts.map((host) => host.install()));
     for (const result of installed) if (result.status === "rejected") throw result.reason;
@@ -199,7 +199,7 @@ export class Mesh {
 
   /** The same files as a newer version, in `/packages/weave.deb`. */
   async #release(): Promise<void> {
-    const tree = join(this.#site.folder, "release");
+    const tree = join(this.#site.directory, "release");
     const control = join(tree, "DEBIAN/control");
     const text = readFileSync(control, "utf8");
     writeFileSync(control, text.replace(/^(Version: [^+\n]*).*/m, `$1+${++this.#releases}`));

@@ -38,16 +38,16 @@ export async function playPlan({ mesh, plan, durationMs, out, record, say }: Run
     const failure = await action().then(() => null, String);
     record({ type: "event", atMs, kind, host, tookMs: now() - atMs, failure });
     if (failure === null) return true;
-    const folder = join(out, `logs-${Math.round(atMs / 1_000)}s`);
-    say(`FAILED: ${kind} on ${host}: ${failure}\nThe hosts' logs are in ${folder}`);
-    saveLogs(folder);
+    const directory = join(out, `logs-${Math.round(atMs / 1_000)}s`);
+    say(`FAILED: ${kind} on ${host}: ${failure}\nThe hosts' logs are in ${directory}`);
+    saveLogs(directory);
     return false;
   }
 
-  function saveLogs(folder: string): void {
+  function saveLogs(directory: string): void {
     for (const host of mesh.hosts) {
       try {
-        host.saveLogs(folder);
+        host.saveLogs(directory);
       } catch {
         say(`${host.name} has no logs`);
       }

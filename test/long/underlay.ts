@@ -18,11 +18,11 @@ export class Underlay {
   }
 
   /** The servers need no clean-up, because they end with the PID namespace of `./test/long-run`. */
-  async build(folder: string): Promise<void> {
+  async build(directory: string): Promise<void> {
     await run("ip", ["netns", "add", this.#name]);
     await this.shell(`ip link set lo up; ip link add switch address 02:00:00:01:00:00 up type bridge
       ip address add ${gateway}/16 dev switch; ip address add ${siteAddress}/32 dev switch`);
-    const pages = join(folder, "site");
+    const pages = join(directory, "site");
     mkdirSync(pages);
     writeFileSync(join(pages, "index.html"), "site\n");
     const names = `--address=/example.org/example.net/${siteAddress} --local=/#/`;

@@ -56,7 +56,7 @@ const lab = meshLab(
   { hosts: 3, containers: 0, words: ["--nat=h2=symmetric,h3=symmetric"] },
   { beforeAll: keep, afterAll: keep },
 );
-const folder = await mkdtemp(join(tmpdir(), "weave-pictures-"));
+const directory = await mkdtemp(join(tmpdir(), "weave-pictures-"));
 const labHosts = ["h1", "h2", "h3"];
 const hostOf = (container: string) => `h${Object.values(hosts).findIndex((names) => names.includes(container)) + 1}`;
 const sh = (host: string, script: string) => lab.ok(host, "sh", "-ec", script);
@@ -64,33 +64,34 @@ let internet: ScratchNamespace | undefined;
 
 async function startInternet(): Promise<ScratchNamespace> {
   internet = await internetOf(lab, labHosts);
-  await writeFile(join(folder, "index.html"), Buffer.alloc(20_000));
-  for (const [, , megabytes] of transfers) await writeFile(join(folder, `${megabytes}`), Buffer.alloc(megabytes * 1e6));
+  await writeFile(join(directory, "index.html"), Buffer.alloc(20_000));
+  for (const [, , megabytes] of transfers)
+    await writeFile(join(directory, `${megabytes}`), Buffer.alloc(megabytes * 1e6));
   const inside = ["nsenter", `--net=${internet.path}`];
   const answers = sites.map((name, at) => `--address=/${name}/203.0.113.${at + 1}`);
   lab.start("h1", ...inside, "dnsmasq", "-k", "--pid-file=", "--no-resolv", "--no-hosts", ...answers);
-  lab.start("h1", ...inside, "busybox", "httpd", "-f", "-h", folder);
+  lab.start("h1", ...inside, "busybox", "httpd", "-f", "-h", directory);
   return internet;
 }
 
 async function startHost(host: string, name: string, containers: readonly string[]): Promise<void> {
   await lab.ok("h1", "weave", "host", "rename", host, name);
-  await sh(host, `mount --bind ${folder}/resolv.conf /etc/resolv.conf`);
-  await startDocker(lab, host, folder, {});
-  await sh(host, `${dockerClient} load -qi ${folder}/busybox.tar`);
+  await sh(host, `mount --bind ${directory}/resolv.conf /etc/resolv.conf`);
+  await startDocker(lab, host, directory, {});
+  await sh(host, `${dockerClient} load -qi ${directory}/busybox.tar`);
   await until(() => sh(host, `${dockerClient} network inspect weave`).then(Boolean, () => false), {
     what: "Docker's network",
   });
   for (const app of containers) {
-    const options = `--network weave --name ${app} --label app=${app} ${flags[app] ?? ""} -v ${folder}:/www`;
+    const options = `--network weave --name ${app} --label app=${app} ${flags[app] ?? ""} -v ${directory}:/www`;
     await sh(host, `${dockerClient} run -d ${options} ${busyboxImage} busybox httpd -f -h /www`);
   }
 }
 
 async function prepare(): Promise<void> {
   const outside = await startInternet();
-  await makeBusyboxImage(folder);
-  await writeFile(join(folder, "resolv.conf"), "nameserver 192.0.2.254\n");
+  await makeBusyboxImage(directory);
+  await writeFile(join(directory, "resolv.conf"), "nameserver 192.0.2.254\n");
   await lab.ok("h1", "rm", "/var/lib/weave/recovery-phrase");
   for (const [at, [name, containers]] of Object.entries(hosts).entries())
     await startHost(`h${at + 1}`, name, containers);
@@ -156,7 +157,7 @@ try {
     );
 } finally {
   await down?.();
-  await endContainers(folder);
+  await endContainers(directory);
   await internet?.[Symbol.asyncDispose]();
-  await rm(folder, { recursive: true, force: true, maxRetries: 10 });
+  await rm(directory, { recursive: true, force: true, maxRetries: 10 });
 }

@@ -68,10 +68,10 @@ const policies = Object.entries({
 const steps: (() => Promise<void>)[] = [];
 const keep = (step: () => Promise<void>) => void steps.push(step);
 const lab = meshLab({ hosts: 3, containers: 0 }, { beforeAll: keep, afterAll: keep });
-const folder = await mkdtemp(join(tmpdir(), "weave-pictures-"));
+const directory = await mkdtemp(join(tmpdir(), "weave-pictures-"));
 const sh = (host: string, script: string) => lab.ok(host, "sh", "-ec", script);
 const compose = (host: string, project: string) =>
-  `${dockerClient} compose -p ${project} -f ${folder}/${host}-${project}.yaml`;
+  `${dockerClient} compose -p ${project} -f ${directory}/${host}-${project}.yaml`;
 let internet: ScratchNamespace | undefined;
 
 function serviceOn(at: number, name: string, { replicas, port, uses = [], more }: ComposeService): object {
@@ -82,7 +82,7 @@ function serviceOn(at: number, name: string, { replicas, port, uses = [], more }
     image: busyboxImage,
     command: ["busybox", "sh", "-c", script],
     stop_signal: "SIGKILL",
-    volumes: [`${folder}/www:/www`],
+    volumes: [`${directory}/www:/www`],
     deploy: { replicas: replicas[at] },
     ...(isSick && { healthcheck: { test: ["CMD", "busybox", "false"], interval: "1h" } }),
     ...more,
@@ -92,8 +92,8 @@ function serviceOn(at: number, name: string, { replicas, port, uses = [], more }
 async function startHost(name: string, at: number): Promise<void> {
   const host = `h${at + 1}`;
   await lab.ok("h1", "weave", "host", "rename", host, name);
-  await startDocker(lab, host, folder, { release: 28 });
-  await sh(host, `${dockerClient} load -qi ${folder}/busybox.tar`);
+  await startDocker(lab, host, directory, { release: 28 });
+  await sh(host, `${dockerClient} load -qi ${directory}/busybox.tar`);
   await until(() => sh(host, `${dockerClient} network inspect weave`).then(Boolean, () => false), {
     what: "Docker's network",
   });
@@ -102,16 +102,16 @@ async function startHost(name: string, at: number): Promise<void> {
     if (here.length === 0) continue;
     const services = Object.fromEntries(here.map(([service, spec]) => [service, serviceOn(at, service, spec)]));
     const networks = { default: { name: "weave", external: true } };
-    await writeFile(`${folder}/${host}-${project}.yaml`, JSON.stringify({ services, networks }));
+    await writeFile(`${directory}/${host}-${project}.yaml`, JSON.stringify({ services, networks }));
     await sh(host, `${compose(host, project)} up -d`);
   }
 }
 
 async function prepare(): Promise<void> {
   internet = await internetOf(lab, ["h1"]);
-  await makeBusyboxImage(folder);
-  await sh("h1", `rm /var/lib/weave/recovery-phrase; mkdir ${folder}/www`);
-  await writeFile(join(folder, "www/index.html"), Buffer.alloc(200_000));
+  await makeBusyboxImage(directory);
+  await sh("h1", `rm /var/lib/weave/recovery-phrase; mkdir ${directory}/www`);
+  await writeFile(join(directory, "www/index.html"), Buffer.alloc(200_000));
   await lab.client("h1").call("POST /v1/policy/objects", { manifests: policies });
   await Promise.all(hosts.map(startHost));
   for (const name of ["pihole", "portainer", "registry"])
@@ -153,7 +153,7 @@ try {
   }
 } finally {
   await down?.();
-  await endContainers(folder);
+  await endContainers(directory);
   await internet?.[Symbol.asyncDispose]();
-  await rm(folder, { recursive: true, force: true, maxRetries: 10 });
+  await rm(directory, { recursive: true, force: true, maxRetries: 10 });
 }

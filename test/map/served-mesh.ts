@@ -18,8 +18,8 @@ export function serveMesh(answers: () => MeshAnswers): ServedMesh {
     "GET /v1/members": () => members,
     "GET /v1/routes": () => ({ mode: null, routes, approvals: [], uses: [], accepted: [], exported: [] }),
   };
-  const folder = mkdtempSync(`${tmpdir()}/weave-map-`);
-  const options = { port: 0, self: "02:00:00:00:00:00", keyFile: `${folder}/map.key` };
+  const directory = mkdtempSync(`${tmpdir()}/weave-map-`);
+  const options = { port: 0, self: "02:00:00:00:00:00", keyFile: `${directory}/map.key` };
   const server = new MapServer(options, handlers, (error) => {
     throw error;
   });
@@ -27,7 +27,7 @@ export function serveMesh(answers: () => MeshAnswers): ServedMesh {
     link: async () => (await server.link()).url,
     end() {
       server.close();
-      rmSync(folder, { recursive: true, force: true });
+      rmSync(directory, { recursive: true, force: true });
     },
   };
 }

@@ -8,7 +8,7 @@ import { relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { isCpp } from "./cpp-sites.ts";
 
-const folder = resolve("build/mutation");
+const directory = resolve("build/mutation");
 
 /** `sources`: the rewritten files by their URL. Without C++ among them it does nothing. @throws if the build fails */
 export function buildMutatedCpp(sources: ReadonlyMap<string, string>): void {
@@ -17,11 +17,11 @@ export function buildMutatedCpp(sources: ReadonlyMap<string, string>): void {
     .map(([url, text]) => [relative("datapath/native", fileURLToPath(url)), text] as const);
   if (rewritten.length === 0) return;
   // A copy of the folder, so that each `#include` finds the rewritten header.
-  rmSync(`${folder}/native`, { recursive: true, force: true });
-  cpSync("datapath/native", `${folder}/native`, { recursive: true });
-  for (const [name, text] of rewritten) writeFileSync(`${folder}/native/${name}`, text);
+  rmSync(`${directory}/native`, { recursive: true, force: true });
+  cpSync("datapath/native", `${directory}/native`, { recursive: true });
+  for (const [name, text] of rewritten) writeFileSync(`${directory}/native/${name}`, text);
   // One translation unit reads the standard library's headers only once. So the files' local names must differ.
   const includes = rewritten.filter(([name]) => name.endsWith(".cc")).map(([name]) => `#include "native/${name}"\n`);
-  writeFileSync(`${folder}/mutated.cc`, includes.join(""));
+  writeFileSync(`${directory}/mutated.cc`, includes.join(""));
   execFileSync("make", ["-s", "mutated"], { stdio: ["ignore", "ignore", "inherit"] });
 }

@@ -17,7 +17,7 @@ survives that test/mutation/harmless.ts does not list. Run it as root.
 
 Areas: ${Object.keys(areas).join(", ")}`;
 
-const folder = "build/mutation";
+const directory = "build/mutation";
 const areaMsMax = 1_800_000;
 const idOf = ({ file, name }: Mutant) => `${file} ${name}`;
 
@@ -25,13 +25,13 @@ const idOf = ({ file, name }: Mutant) => `${file} ${name}`;
 function evaluate(area: string, onlySurvivors: boolean): boolean {
   const { mutants, sources } = instrumented(area);
   buildMutatedCpp(sources);
-  const killedFile = `${folder}/${area}.killed`;
+  const killedFile = `${directory}/${area}.killed`;
   const before = new Set(onlySurvivors && existsSync(killedFile) ? readFileSync(killedFile, "utf8").split("\n") : []);
   const indexesOf = (has: (mutant: Mutant) => boolean) => [...mutants.keys()].filter((index) => has(mutants[index]!));
   const isHarmless = ({ file, name }: Mutant) => harmless[file]?.[name] !== undefined;
   const killedBefore = indexesOf((mutant) => before.has(idOf(mutant)));
   const skipped = onlySurvivors ? [...killedBefore, ...indexesOf(isHarmless)] : [];
-  const outcome = runTests({ area, skipped, outcomeFile: `${folder}/${area}.json` });
+  const outcome = runTests({ area, skipped, outcomeFile: `${directory}/${area}.json` });
   if (outcome === undefined) return false;
 
   const killed = new Set([...killedBefore, ...outcome.killed, ...outcome.timedOut]);
@@ -90,7 +90,7 @@ if (values.help || positionals.some((area) => !Object.hasOwn(areas, area))) {
   console.log(usage);
   process.exit(values.help ? 0 : 64);
 }
-mkdirSync(folder, { recursive: true });
+mkdirSync(directory, { recursive: true });
 const results = (positionals.length > 0 ? positionals : Object.keys(areas)).map((area) =>
   evaluate(area, values.survivors),
 );

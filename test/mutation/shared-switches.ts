@@ -5,10 +5,10 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 
-const folder = resolve("build/mutation");
+const directory = resolve("build/mutation");
 
 export class SharedSwitches {
-  readonly #file = `${folder}/switches`;
+  readonly #file = `${directory}/switches`;
   readonly #count: number;
 
   /** Programs that tests start from now on have the mutants. `sources`: the rewritten files by their URL. */
@@ -18,7 +18,7 @@ export class SharedSwitches {
     this.reset(undefined);
     writeFileSync(`${this.#file}.json`, JSON.stringify(Object.fromEntries(sources)));
     process.env["WEAVE_MUTANT_SWITCHES"] = this.#file;
-    process.env["WEAVE_THREAD_BENCH"] = `${folder}/thread-bench`;
+    process.env["WEAVE_THREAD_BENCH"] = `${directory}/thread-bench`;
     process.env["NODE_OPTIONS"] = `--import=${new URL("child.ts", import.meta.url).href}`;
   }
 

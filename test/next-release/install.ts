@@ -13,33 +13,33 @@ const root = join(import.meta.dirname, "../..");
 
 /**
  * Returns the path of the next release's `weave`. It uses this clone's native programs and packages.
- * @param folder is replaced, so no host may be running from it
+ * @param directory is replaced, so no host may be running from it
  */
-export function installNextRelease(folder = join(root, "build/next-release")): string {
-  return installEdited(folder, edits);
+export function installNextRelease(directory = join(root, "build/next-release")): string {
+  return installEdited(directory, edits);
 }
 
 /** Does the same for this tree with any edits. @throws if a file lacks the text that an edit replaces */
-export function installEdited(folder: string, changes: typeof edits): string {
-  rmSync(folder, { recursive: true, force: true });
-  mkdirSync(join(folder, "build"), { recursive: true });
+export function installEdited(directory: string, changes: typeof edits): string {
+  rmSync(directory, { recursive: true, force: true });
+  mkdirSync(join(directory, "build"), { recursive: true });
   const copy =
     "git ls-files -z --cached --others --exclude-standard -- . ':!docs' ':!*.test.ts' | tar --null --ignore-failed-read -cT - | tar -xC \"$1\"";
-  execFileSync("sh", ["-c", copy, "sh", folder], { cwd: root });
-  symlinkSync(join(root, "node_modules"), join(folder, "node_modules"));
+  execFileSync("sh", ["-c", copy, "sh", directory], { cwd: root });
+  symlinkSync(join(root, "node_modules"), join(directory, "node_modules"));
   for (const name of readdirSync(join(root, "build")))
     if (/^(weave-.*|map|.*\.node|.*\.bpf\.o)$/.test(name))
-      symlinkSync(join(root, "build", name), join(folder, "build", name));
+      symlinkSync(join(root, "build", name), join(directory, "build", name));
   for (const { file, find, replace } of changes) {
-    const text = readFileSync(join(folder, file), "utf8");
+    const text = readFileSync(join(directory, file), "utf8");
     if (!text.includes(find)) throw new Error(`${file} no longer has ${find}: adapt the test's edit`);
     writeFileSync(
-      join(folder, file),
+      join(directory, file),
       text.replace(find, () => replace),
     );
   }
-  execFileSync("sh", [join(folder, "test/lab/support/bundle.sh"), process.execPath], { stdio: ["ignore", 2, 2] });
-  return join(folder, "build/bundle/weave");
+  execFileSync("sh", [join(directory, "test/lab/support/bundle.sh"), process.execPath], { stdio: ["ignore", 2, 2] });
+  return join(directory, "build/bundle/weave");
 }
 
 if (import.meta.main) process.stdout.write(`${installNextRelease(process.argv[2])}\n`);

@@ -16,11 +16,11 @@ import { othersRemembered } from "./remembered.ts";
 const minute = 60_000;
 
 describe("the archive", () => {
-  const folder = mkdtempSync(join(tmpdir(), "weave-archive-"));
-  const packages = join(folder, "packages");
-  const installed = join(folder, "weave");
+  const directory = mkdtempSync(join(tmpdir(), "weave-archive-"));
+  const packages = join(directory, "packages");
+  const installed = join(directory, "weave");
   const weave = join(installed, "weave");
-  const unpack = () => run("tar", ["-xzf", file, "-C", folder], { timeoutMs: 5 * minute });
+  const unpack = () => run("tar", ["-xzf", file, "-C", directory], { timeoutMs: 5 * minute });
   let file = "";
 
   beforeAll(async () => {
@@ -28,7 +28,7 @@ describe("the archive", () => {
     file = await convertPackage(await buildPackage(packages), "archive");
     await unpack();
   }, 15 * minute);
-  afterAll(() => rmSync(folder, { recursive: true, force: true }), 5 * minute);
+  afterAll(() => rmSync(directory, { recursive: true, force: true }), 5 * minute);
 
   test("has one directory, which only root can change, and no sources", async () => {
     const { stdout } = await run("tar", ["-tvzf", file], { timeoutMs: minute });

@@ -15,15 +15,15 @@ const debianArchitecture = process.arch === "x64" ? "amd64" : process.arch;
 /** The path of this clone's Debian package below the folder of `publishRelease`. */
 export const releasedPackage = `releases/download/v${version}/weave_${version}_${debianArchitecture}.deb`;
 
-/** The path of this clone's Debian package, made in `folder`. */
-export async function buildPackage(folder: string): Promise<string> {
+/** The path of this clone's Debian package, made in `directory`. */
+export async function buildPackage(directory: string): Promise<string> {
   // `./test/run --package` builds the package once for all test files.
   const built = process.env["WEAVE_TEST_DEB"];
   if (built === undefined) {
     const script = join(clone, "deploy/debian/build.sh");
-    return (await run("sh", [script, folder], { timeoutMs: 15 * minute })).stdout.trim();
+    return (await run("sh", [script, directory], { timeoutMs: 15 * minute })).stdout.trim();
   }
-  const file = join(folder, basename(built));
+  const file = join(directory, basename(built));
   cpSync(built, file);
   return file;
 }
@@ -63,12 +63,12 @@ rm -rf download/repodata "download/v$version"
 mv new/repodata download; mv new/files "download/v$version"
 ln -sfn "../download/v$version" latest/download`;
 
-/** Adds a release to the downloads in `folder`, whose URL is `repository`. By default it has this clone's Debian package. */
-export async function publishRelease(folder: string, repository: string, given?: Release): Promise<void> {
-  const release = given ?? { version, packages: [await buildPackage(folder)], key: await newSigningKey() };
+/** Adds a release to the downloads in `directory`, whose URL is `repository`. By default it has this clone's Debian package. */
+export async function publishRelease(directory: string, repository: string, given?: Release): Promise<void> {
+  const release = given ?? { version, packages: [await buildPackage(directory)], key: await newSigningKey() };
   const words = [
     join(clone, "deploy/release/repositories.sh"),
-    folder,
+    directory,
     repository,
     release.version,
     ...release.packages,

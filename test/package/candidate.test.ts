@@ -21,9 +21,9 @@ sh deploy/release/sign.sh "$out"
 sh deploy/release/publish.sh "$out"`;
 
 test("a release candidate is a prerelease, and changes nothing that apt or dnf follow", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "weave-candidate-"));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  const forge = await startForge(join(folder, "forge"));
+  const directory = mkdtempSync(join(tmpdir(), "weave-candidate-"));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+  const forge = await startForge(join(directory, "forge"));
   onTestFinished(() => forge.stop());
   const api = `https://${forge.host}/api/v1`;
   const runner = {
@@ -39,7 +39,7 @@ test("a release candidate is a prerelease, and changes nothing that apt or dnf f
     SIGNING_KEY: await newSigningKey(),
   };
   const publish = (tag: string) =>
-    run("sh", ["-euc", signAndPublish, "sh", clone, join(folder, tag)], {
+    run("sh", ["-euc", signAndPublish, "sh", clone, join(directory, tag)], {
       environment: { ...runner, GITHUB_REF_NAME: tag },
       timeoutMs,
     });

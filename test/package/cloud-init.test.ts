@@ -15,9 +15,9 @@ import { anyStatus, run } from "../../host/run.ts";
 import { Machine, machineFiles } from "./machine.ts";
 
 const minute = 60_000;
-const folder = mkdtempSync(join(tmpdir(), "cloud"));
+const directory = mkdtempSync(join(tmpdir(), "cloud"));
 /** The network namespace of the cloud's switch, gateway and metadata service. */
-const cloud = basename(folder);
+const cloud = basename(directory);
 const files = { a: "a.admin", b: "b.admin", w1: "workers.token", w2: "workers.token", w3: "workers.token" };
 type Name = keyof typeof files;
 const names = Object.keys(files) as Name[];
@@ -30,7 +30,7 @@ let tree: string;
 let boots = 0;
 
 async function installDisk(name: Name): Promise<void> {
-  const disk = join(folder, "disks", name);
+  const disk = join(directory, "disks", name);
   await shell(`mkdir ${disk} ${disk}.upper ${disk}.work
     mount -t overlay -o lowerdir=${tree},upperdir=${disk}.upper,workdir=${disk}.work overlay ${disk}
     cd ${disk}
@@ -40,7 +40,7 @@ async function installDisk(name: Name): Promise<void> {
     mkdir -p var/lib/cloud/seed/nocloud
     printf 'instance-id: ${name}\\nlocal-hostname: ${name}\\n' >var/lib/cloud/seed/nocloud/meta-data`);
   const userData = readFileSync(join(installation, "deploy/cloud-init/user-data.yaml"), "utf8")
-    .replace(/\$\{secret\}/, readFileSync(join(folder, "mesh", files[name]), "utf8").trim())
+    .replace(/\$\{secret\}/, readFileSync(join(directory, "mesh", files[name]), "utf8").trim())
     .replace(/\$\{package_url\}/, "https://example.com/weave.deb");
   writeFileSync(join(disk, "var/lib/cloud/seed/nocloud/user-data"), userData, { mode: 0o600 });
 }
@@ -56,20 +56,20 @@ async function boot(name: Name): Promise<void> {
       ip -n ${netns} route add default via 2001:db8::1
       ip -n ${cloud} route replace 2001:db8:${number}::/64 via 2001:db8::${number}`);
   const options = { persistent: true, hostname: name, plugIn };
-  machines.set(name, await Machine.boot(netns, join(folder, "disks", name), installation, options));
+  machines.set(name, await Machine.boot(netns, join(directory, "disks", name), installation, options));
 }
 
 beforeAll(async () => {
   tree = await machineFiles(12, ["busybox-static", "cloud-init", "curl", "docker.io"]);
-  await shell(`mkdir ${folder}/disks ${folder}/served; mount -t tmpfs tmpfs ${folder}/disks
-    echo secret >${folder}/served/user-data
-    ${installation}/weave prepare ${folder}/mesh a.example.com b.example.com
+  await shell(`mkdir ${directory}/disks ${directory}/served; mount -t tmpfs tmpfs ${directory}/disks
+    echo secret >${directory}/served/user-data
+    ${installation}/weave prepare ${directory}/mesh a.example.com b.example.com
     ip netns add ${cloud}
     ip -n ${cloud} link set lo up
     ip -n ${cloud} link add switch address 02:00:00:00:00:01 up type bridge
     for address in 192.0.2.1/24 169.254.169.254/32; do ip -n ${cloud} address add $address dev switch; done
     for address in 2001:db8::1/64 fd00:ec2::254/128; do ip -n ${cloud} address add $address dev switch nodad; done`);
-  const httpd = [`${tree}/bin/busybox`, "httpd", "-f", "-h", `${folder}/served`];
+  const httpd = [`${tree}/bin/busybox`, "httpd", "-f", "-h", `${directory}/served`];
   metadataService = spawn("ip", ["netns", "exec", cloud, ...httpd], { stdio: "ignore" });
 }, 25 * minute);
 
@@ -77,8 +77,8 @@ afterAll(async () => {
   await Promise.allSettled(Array.from(machines.values(), (machine) => machine.end()));
   metadataService?.kill();
   await run("ip", ["netns", "delete", cloud], { acceptStatus: anyStatus });
-  await shell(`! mountpoint -q ${folder}/disks || umount --recursive ${folder}/disks`);
-  rmSync(folder, { recursive: true });
+  await shell(`! mountpoint -q ${directory}/disks || umount --recursive ${directory}/disks`);
+  rmSync(directory, { recursive: true });
 }, 5 * minute);
 
 test("five machines form one mesh, although the admins' names resolve only later", {

@@ -29,9 +29,9 @@ const script = "/packages/releases/latest/download/install.sh";
 const next = `${version}.1`;
 
 describe("the Debian package", () => {
-  const folder = mkdtempSync(join(tmpdir(), "weave-deb-"));
-  const packages = join(folder, "packages");
-  const files = join(folder, "files");
+  const directory = mkdtempSync(join(tmpdir(), "weave-deb-"));
+  const packages = join(directory, "packages");
+  const files = join(directory, "files");
   let file = "";
 
   beforeAll(async () => {
@@ -42,7 +42,7 @@ describe("the Debian package", () => {
     await publishRelease(packages, repository, { version, packages: [file], key });
     await publishRelease(packages, repository, { version: next, packages: [await withVersion(file, next)], key });
   }, 15 * minute);
-  afterAll(() => rmSync(folder, { recursive: true, force: true }), 5 * minute);
+  afterAll(() => rmSync(directory, { recursive: true, force: true }), 5 * minute);
 
   test("brings manual, completions and units, and of our sources nothing but programs", async () => {
     const { stdout } = await run("dpkg-deb", ["--contents", file], { timeoutMs: minute });

@@ -25,15 +25,15 @@ cp --dereference --parents /usr/sbin/nginx /etc/passwd /etc/group $(ldd /usr/sbi
 echo 'daemon off; events {} http { server { listen 80; listen [::]:80; return 200 "${page}"; } }' >nginx/etc/nginx/nginx.conf
 for image in busybox nginx; do tar -C $image -cf $image.tar .; done`;
 
-const folder = mkdtempSync(join(tmpdir(), "weave-first-minute-"));
-const packages = join(folder, "packages");
+const directory = mkdtempSync(join(tmpdir(), "weave-first-minute-"));
+const packages = join(directory, "packages");
 
 beforeAll(async () => {
   mkdirSync(packages);
   await buildPackage(packages);
   await run("sh", ["-euc", makeImages, "sh", packages], { timeoutMs: minute });
 }, 15 * minute);
-afterAll(() => rmSync(folder, { recursive: true, force: true }), minute);
+afterAll(() => rmSync(directory, { recursive: true, force: true }), minute);
 
 describe.for([12, 13] as const)("on Debian %i", (release) => {
   test("the README's lines connect two containers in under 60 seconds", { timeout: 30 * minute }, async () => {

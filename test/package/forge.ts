@@ -31,13 +31,13 @@ export interface Forge {
   stop(): Promise<void>;
 }
 
-export async function startForge(folder: string): Promise<Forge> {
-  mkdirSync(folder);
+export async function startForge(directory: string): Promise<Forge> {
+  mkdirSync(directory);
   const port = await freePort();
   const host = `127.0.0.1:${port}`;
-  const { key, cert } = await makeCertificate(folder, "127.0.0.1");
-  writeFileSync(join(folder, "app.ini"), configuration(port, key, cert));
-  const place = ["--work-path", folder, "--config", join(folder, "app.ini")];
+  const { key, cert } = await makeCertificate(directory, "127.0.0.1");
+  writeFileSync(join(directory, "app.ini"), configuration(port, key, cert));
+  const place = ["--work-path", directory, "--config", join(directory, "app.ini")];
   const command = async (words: string) => (await run(gitea, [...place, ...words.split(" ")], { timeoutMs })).stdout;
   await command("migrate");
   await command(

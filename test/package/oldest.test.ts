@@ -33,21 +33,21 @@ const allowLabs = `mount --bind /proc/sys/kernel/hostname /proc/sys/kernel/hostn
 mount -o remount,bind,rw /proc/sys/kernel/hostname`;
 
 describe.runIf(process.arch === "x64")("on the oldest host", { timeout: 10 * minute }, () => {
-  let folder = "";
+  let directory = "";
   let host: Machine;
 
   beforeAll(async () => {
-    folder = mkdtempSync(join(tmpdir(), "weave-oldest-"));
-    const deb = await buildPackage(folder);
-    await run("sh", ["-euc", prepare, "sh", folder, libraries, deb], { timeoutMs: 5 * minute });
-    await publishRelease(folder, repository, { version, packages: [deb], key: await newSigningKey() });
-    cpSync(join(import.meta.dirname, "journey.sh"), join(folder, "journey.sh"));
-    host = await Machine.boot(`oldest-${process.pid}`, await machineFiles(11, ["curl"]), folder);
-    await serveDownloads(host, folder);
+    directory = mkdtempSync(join(tmpdir(), "weave-oldest-"));
+    const deb = await buildPackage(directory);
+    await run("sh", ["-euc", prepare, "sh", directory, libraries, deb], { timeoutMs: 5 * minute });
+    await publishRelease(directory, repository, { version, packages: [deb], key: await newSigningKey() });
+    cpSync(join(import.meta.dirname, "journey.sh"), join(directory, "journey.sh"));
+    host = await Machine.boot(`oldest-${process.pid}`, await machineFiles(11, ["curl"]), directory);
+    await serveDownloads(host, directory);
   }, 30 * minute);
   afterAll(async () => {
     await host.end();
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }, 5 * minute);
 
   test("install.sh refuses glibc 2.31, and accepts 2.34", async () => {

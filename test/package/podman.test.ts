@@ -11,8 +11,8 @@ import { buildPackage } from "./built.ts";
 import { Machine, machineFiles } from "./machine.ts";
 
 const minute = 60_000;
-const folder = mkdtempSync(join(tmpdir(), "weave-podman-"));
-const packages = join(folder, "packages");
+const directory = mkdtempSync(join(tmpdir(), "weave-podman-"));
+const packages = join(directory, "packages");
 const hosts = ["host1", "host2"] as const;
 type Host = (typeof hosts)[number];
 const machines = new Map<Host, Machine>();
@@ -53,7 +53,7 @@ const resolves = (name: string, address: string) =>
 
 async function boot(host: Host): Promise<void> {
   const name = `podman-${process.pid}-${host}`;
-  machines.set(host, await Machine.boot(name, join(folder, host), packages, { persistent: true }));
+  machines.set(host, await Machine.boot(name, join(directory, host), packages, { persistent: true }));
 }
 
 async function connect(): Promise<void> {
@@ -67,7 +67,7 @@ beforeAll(async () => {
   const files = await machineFiles(13, ["aardvark-dns", "catatonit", "curl", "netavark", "podman", "runc"]);
   await makeBusyboxImage(packages);
   for (const host of hosts) {
-    await run("cp", ["--archive", files, join(folder, host)], { timeoutMs: 5 * minute });
+    await run("cp", ["--archive", files, join(directory, host)], { timeoutMs: 5 * minute });
     await boot(host);
     // podman's default limits need CAP_SYS_RESOURCE and the pids controller, which a machine may lack.
     const limits = '[containers]\ndefault_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]\npids_limit = 0\n';
@@ -84,7 +84,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   for (const machine of machines.values()) await machine.end();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 }, 5 * minute);
 
 test("the guide's lines and Quadlet files do what it says", { timeout: 10 * minute }, async () => {

@@ -14,7 +14,7 @@ import { connect, Machine, machineFiles } from "./machine.ts";
 const minute = 60_000;
 /** The machines run this clone, which writes the same units as the packages bring. */
 const weave = "/packages/weave";
-const folder = mkdtempSync(join(tmpdir(), "weave-power-off-"));
+const directory = mkdtempSync(join(tmpdir(), "weave-power-off-"));
 let admin: Machine;
 let worker: Machine | undefined;
 
@@ -22,7 +22,7 @@ let worker: Machine | undefined;
 async function bootWorker(): Promise<Machine> {
   await admin.exec("ip", "link", "delete", "eth0");
   const options = { persistent: true, hostname: "worker" };
-  worker = await Machine.boot(`power-${process.pid}-worker`, join(folder, "root"), installation, options);
+  worker = await Machine.boot(`power-${process.pid}-worker`, join(directory, "root"), installation, options);
   await connect(admin, worker);
   return worker;
 }
@@ -53,7 +53,7 @@ const isReady = async () => void (await worker?.ok(weave, "status", "--ready", "
 
 beforeAll(async () => {
   const tree = await machineFiles(12);
-  await run("cp", ["-a", tree, join(folder, "root")], { timeoutMs: 5 * minute });
+  await run("cp", ["-a", tree, join(directory, "root")], { timeoutMs: 5 * minute });
   admin = await Machine.boot(`power-${process.pid}-admin`, tree, installation, { hostname: "admin" });
   const machine = await bootWorker();
   await admin.ok(weave, "launch");
@@ -65,7 +65,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await worker?.end();
   await admin?.end();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 }, 5 * minute);
 
 test("it stays when its unit stops or restarts, and at a reboot", { timeout: 10 * minute }, async () => {
@@ -93,6 +93,6 @@ test("it powers off although the admin does not answer", { timeout: 10 * minute 
   await admin.ok("systemctl", "kill", "--signal=STOP", "weave");
   await shutDown("poweroff");
   await admin.ok("systemctl", "kill", "--signal=CONT", "weave");
-  const log = await run("sh", ["-c", 'cat "$0"/root/var/log/weave/*', folder]);
+  const log = await run("sh", ["-c", 'cat "$0"/root/var/log/weave/*', directory]);
   expect(log.stdout).toContain("leaving-failed");
 });

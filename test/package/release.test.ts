@@ -27,8 +27,8 @@ const cosign = join(clone, "build/release-programs/cosign");
 const helm = join(clone, "build/kubernetes-clients/helm");
 const tag = `v${version}`;
 
-async function shell(folder: string, line: string, environment: Variables = {}): Promise<string> {
-  const words = ["-euc", `cd "$1"; ${line}`, "sh", folder];
+async function shell(directory: string, line: string, environment: Variables = {}): Promise<string> {
+  const words = ["-euc", `cd "$1"; ${line}`, "sh", directory];
   return (await run("sh", words, { timeoutMs: 45 * minute, environment })).stdout;
 }
 
@@ -41,8 +41,8 @@ test("actionlint accepts the workflows, and shellcheck the scripts", async () =>
 });
 
 describe.runIf(process.arch === "x64")("a tag on a fork", () => {
-  const folder = mkdtempSync(join(tmpdir(), "weave-release-"));
-  const downloads = join(folder, "downloads");
+  const directory = mkdtempSync(join(tmpdir(), "weave-release-"));
+  const downloads = join(directory, "downloads");
   let forge: Forge;
   let signing: SigningServices;
   let notes = "";
@@ -61,9 +61,9 @@ describe.runIf(process.arch === "x64")("a tag on a fork", () => {
     shell(downloads, line, { ...trust(), PATH: `${dirname(cosign)}:${process.env["PATH"]}` });
 
   beforeAll(async () => {
-    forge = await startForge(join(folder, "forge"));
-    signing = await startSigningServices(join(folder, "signing"), cosign);
-    const fork = await copyClone(join(folder, "fork"));
+    forge = await startForge(join(directory, "forge"));
+    signing = await startSigningServices(join(directory, "signing"), cosign);
+    const fork = await copyClone(join(directory, "fork"));
     const remote = `https://${forge.owner}:${forge.token}@${forge.host}/${forge.repository}`;
     await shell(fork, `git push ${remote} HEAD:refs/heads/main HEAD:refs/tags/${tag}`, {
       GIT_SSL_CAINFO: forge.certificate,
@@ -79,7 +79,7 @@ describe.runIf(process.arch === "x64")("a tag on a fork", () => {
   afterAll(async () => {
     await forge.stop();
     signing.stop();
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }, 5 * minute);
 
   /** Each `run` of the jobs that make the release, with the variables that it sets and those of a runner. */
@@ -89,9 +89,9 @@ describe.runIf(process.arch === "x64")("a tag on a fork", () => {
       jobs: Record<"preflight" | "build" | "sign" | "publish", Job>;
     };
     // The steps also download packages, so they keep this machine's certificates.
-    const certificates = join(folder, "certificates");
+    const certificates = join(directory, "certificates");
     await shell(
-      folder,
+      directory,
       `cat "\${SSL_CERT_FILE:-/etc/ssl/certs/ca-certificates.crt}" ${forge.certificate} >${certificates}`,
     );
     const runner = {
@@ -149,19 +149,19 @@ describe.runIf(process.arch === "x64")("a tag on a fork", () => {
     const { subject } = JSON.parse(text) as { subject: unknown[] };
     const names = readdirSync(downloads).filter((name) => !/^SHA256SUMS|^provenance/.test(name));
     for (const name of names) expect(subject).toContainEqual({ name, digest: { sha256: hashOf(download(name)) } });
-    expect(text).toContain((await shell(join(folder, "fork"), "git rev-parse HEAD")).trim());
+    expect(text).toContain((await shell(join(directory, "fork"), "git rev-parse HEAD")).trim());
     expect(text).toContain(identityOf(repository()));
   });
 
   test("has the same packages as a build in another folder", { timeout: 15 * minute }, async () => {
     // The chart in a release's packages names that release's image.
     const named = { WEAVE_IMAGE: `${image()}:${version}` };
-    const own = (await shell(clone, `sh deploy/debian/build.sh ${join(folder, "own")}`, named)).trim();
+    const own = (await shell(clone, `sh deploy/debian/build.sh ${join(directory, "own")}`, named)).trim();
     for (const file of [own, await convertPackage(own, "archive")])
       expect(hashOf(download(basename(file)))).toBe(hashOf(file));
     // The signature changes the file, but not its header, which has the digest of the content.
     const rpm = await convertPackage(own, "rpm");
-    const digestOf = (file: string) => shell(folder, `rpm --dbpath "$PWD/rpm" -qp --qf '%{SHA256HEADER}' ${file}`);
+    const digestOf = (file: string) => shell(directory, `rpm --dbpath "$PWD/rpm" -qp --qf '%{SHA256HEADER}' ${file}`);
     expect(await digestOf(download(basename(rpm)))).toBe(await digestOf(rpm));
   });
 
@@ -179,7 +179,7 @@ describe.runIf(process.arch === "x64")("a tag on a fork", () => {
     "has an image for %s whose programs run",
     { timeout: 15 * minute },
     async (architecture) => {
-      const [layers, root] = [join(folder, `layers-${architecture}`), join(folder, `root-${architecture}`)];
+      const [layers, root] = [join(directory, `layers-${architecture}`), join(directory, `root-${architecture}`)];
       await asUser(`skopeo copy --override-arch ${architecture} docker://${image()}:${version} dir:${layers}`);
       await shell(layers, `mkdir ${root} && tar -C ${root} -xf $(jq -r '.layers[0].digest[7:]' manifest.json)`);
       const inside = (line: string) =>
@@ -196,7 +196,7 @@ describe.runIf(process.arch === "x64")("a tag on a fork", () => {
         join(root, "usr/libexec/weave"),
         architecture,
         [...emulator, join(root, node)],
-        join(folder, "fork"),
+        join(directory, "fork"),
       );
     },
   );
@@ -206,10 +206,10 @@ describe.runIf(process.arch === "x64")("a tag on a fork", () => {
     "the line in the notes installs with %s",
     { timeout: 30 * minute },
     async (manager) => {
-      const host = await bootHostWith(manager, folder);
+      const host = await bootHostWith(manager, directory);
       onTestFinished(() => host.end(), 5 * minute);
       await forge.moveTo(host.name);
-      await host.ok("cp", forge.certificate.replace(folder, "/packages"), "/etc/ssl/certs/ca-certificates.crt");
+      await host.ok("cp", forge.certificate.replace(directory, "/packages"), "/etc/ssl/certs/ca-certificates.crt");
       // Gitea lacks GitHub's address releases/latest/download, which apt uses by default.
       const options = manager === "apt" ? ` -s -- --version ${version}` : "";
       const result = await host.exec("sh", "-c", `${/^ {4}curl .*$/m.exec(notes)?.[0]}${options}`);

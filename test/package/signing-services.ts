@@ -23,9 +23,9 @@ export interface SigningServices {
 /** Sigstore's extension for the issuer of the token. */
 const issuerOid = "1.3.6.1.4.1.57264.1.1";
 
-export async function startSigningServices(folder: string, cosign: string): Promise<SigningServices> {
-  mkdirSync(folder, { recursive: true });
-  const file = (name: string) => join(folder, name);
+export async function startSigningServices(directory: string, cosign: string): Promise<SigningServices> {
+  mkdirSync(directory, { recursive: true });
+  const file = (name: string) => join(directory, name);
   const openssl = async (words: string) => (await run("openssl", words.split(" "), { timeoutMs: 60_000 })).stdout;
   await openssl(
     `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=authority -keyout ${file("key")} -out ${file("root")}`,

@@ -37,7 +37,7 @@ test("a release cannot be made for a file: URL, whose index apt verifies only on
 
 describe.for(["apt", "dnf"] as const)("with %s", { timeout: 10 * minute }, (manager) => {
   const { update, query, remove, badSignature } = managers[manager];
-  let folder = "";
+  let directory = "";
   let host: Machine;
   let key = "";
   let newer = "";
@@ -48,22 +48,22 @@ describe.for(["apt", "dnf"] as const)("with %s", { timeout: 10 * minute }, (mana
   const processes = () =>
     shell("systemctl show --value -p MainPID weave weave-datapath").then((ids) => ids.split(/\s+/));
   const publish = (release: string, file: string, signer: string) =>
-    publishRelease(join(folder, "served"), repository, { version: release, packages: [file], key: signer });
+    publishRelease(join(directory, "served"), repository, { version: release, packages: [file], key: signer });
 
   beforeAll(async () => {
-    folder = mkdtempSync(join(tmpdir(), "weave-updates-"));
+    directory = mkdtempSync(join(tmpdir(), "weave-updates-"));
     const converted = async (deb: string) => (manager === "dnf" ? await convertPackage(deb, "rpm") : deb);
-    const deb = await buildPackage(folder);
+    const deb = await buildPackage(directory);
     newer = await converted(await withVersion(deb, next, newLibraries));
     candidate = await converted(await withVersion(deb, `${next}-rc.1`));
     key = await newSigningKey();
     await publish(version, await converted(deb), key);
-    host = await bootHostWith(manager, join(folder, "served"));
-    await serveDownloads(host, join(folder, "served"));
+    host = await bootHostWith(manager, join(directory, "served"));
+    await serveDownloads(host, join(directory, "served"));
   }, 30 * minute);
   afterAll(async () => {
     await host.end();
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }, 5 * minute);
 
   test("a failed installation leaves no repository", async () => {
@@ -105,7 +105,7 @@ exit(script.wait())`;
 
   test("a package that was changed after the signing is refused", async () => {
     await publish(next, newer, key);
-    const served = join(folder, "served/releases/latest/download", basename(newer));
+    const served = join(directory, "served/releases/latest/download", basename(newer));
     await run("dd", [`of=${served}`, "conv=notrunc", "seek=10000"], { input: "forged" });
     expect((await attempt(update)).stdout).toMatch(/failed to download, aborting|checksum doesn't match/);
     expect(await shell(query)).toBe(version);

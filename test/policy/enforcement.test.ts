@@ -90,8 +90,8 @@ test("a failure changes nothing, and the next attempt begins with what the kerne
 test("while rules cannot be read nothing is taken to be in force", async () => {
   await using host = await scratchNamespace("policy");
   const { rules } = new Compiler().compile(clusterOnHost(drawObjects(seededRandom(3), size), 0));
-  const folder = mkdtempSync(`${tmpdir()}/weave-policy-`);
-  const path = `${folder}/netns`;
+  const directory = mkdtempSync(`${tmpdir()}/weave-policy-`);
+  const path = `${directory}/netns`;
   try {
     symlinkSync(host.path, path);
     const enforcement = new PolicyEnforcement(policyTables.mesh, path);
@@ -104,7 +104,7 @@ test("while rules cannot be read nothing is taken to be in force", async () => {
     await enforcement.enforce(rules);
     expect(await holds(rules, host.path)).toBe(true);
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 });
 

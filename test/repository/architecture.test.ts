@@ -23,12 +23,12 @@ describe("the import rules", () => {
   });
 
   it("every folder is a module with a README", () => {
-    const folders = new Set(
+    const directories = new Set(
       tracked.filter((file) => file.includes("/") && !file.startsWith(".")).map((file) => file.split("/")[0] as string),
     );
-    for (const folder of folders) {
-      expect(Object.keys(modules), `the table of modules has no ${folder}`).toContain(folder);
-      expect(existsSync(`${folder}/README.md`), `${folder}/README.md`).toBe(true);
+    for (const directory of directories) {
+      expect(Object.keys(modules), `the table of modules has no ${directory}`).toContain(directory);
+      expect(existsSync(`${directory}/README.md`), `${directory}/README.md`).toBe(true);
     }
   });
 });
@@ -50,21 +50,21 @@ describe("the shape", () => {
 });
 
 describe("the endpoint machine", () => {
-  const folder = "features/containers/life-cycle";
+  const directory = "features/containers/life-cycle";
   const product = sources.filter(({ path }) => !/^test\/|\/testing\/|\.test\.ts$/.test(path));
   const filesWith = (pattern: RegExp) => product.filter(({ text }) => pattern.test(text)).map(({ path }) => path);
 
   it("is the only writer of rows", () => {
-    expect(filesWith(/effect\(\s*"(propose|advance|commit|remove)"/)).toEqual([`${folder}/steps.ts`]);
+    expect(filesWith(/effect\(\s*"(propose|advance|commit|remove)"/)).toEqual([`${directory}/steps.ts`]);
     expect(filesWith(/\b(table|endpoints|rows)\.(put|putWithoutNotice|commit|remove)\(/)).toEqual([
-      `${folder}/handlers.ts`,
+      `${directory}/handlers.ts`,
     ]);
   });
 
   it("has no I/O outside its shell", () => {
     const pure = { job: "", imports: ["*"], shells: { "shell.ts": [], "handlers.ts": [] }, packages: ["node:util"] };
-    const own = product.filter(({ path }) => path.startsWith(folder));
-    expect(importViolations({ ...modules, [folder]: pure }, own)).toEqual([]);
+    const own = product.filter(({ path }) => path.startsWith(directory));
+    expect(importViolations({ ...modules, [directory]: pure }, own)).toEqual([]);
   });
 });
 

@@ -35,12 +35,12 @@ describe("paths", () => {
 });
 
 describe("decisions", () => {
-  const folder = "docs/decisions";
-  const records = readdirSync(folder).filter((name) => name !== "README.md");
+  const directory = "docs/decisions";
+  const records = readdirSync(directory).filter((name) => name !== "README.md");
 
   test.for(records)("%s has a status, which its row in the index repeats", (record) => {
-    const [, status] = /^# .+\n\n\*\*Status:\*\* (accepted.*)\n/.exec(textOf(join(folder, record))) ?? [];
-    const rows = textOf(join(folder, "README.md")).split("\n");
+    const [, status] = /^# .+\n\n\*\*Status:\*\* (accepted.*)\n/.exec(textOf(join(directory, record))) ?? [];
+    const rows = textOf(join(directory, "README.md")).split("\n");
     const row = rows.find((line) => line.startsWith(`| [${record.slice(0, 4)}](${record}) |`));
     expect(status).toBeDefined();
     expect(row).toContain(`| ${status} |`);
@@ -83,13 +83,13 @@ describe("commands", () => {
 
 /** By command, as its manual page has them. */
 function flagsByCommand(): ReadonlyMap<string, ReadonlySet<string>> {
-  const folder = mkdtempSync(join(tmpdir(), "weave-man-"));
+  const directory = mkdtempSync(join(tmpdir(), "weave-man-"));
   try {
-    execFileSync(process.execPath, [weave, "man", folder]);
-    const pages = readdirSync(folder).map((page) => readFileSync(join(folder, page), "utf8"));
+    execFileSync(process.execPath, [weave, "man", directory]);
+    const pages = readdirSync(directory).map((page) => readFileSync(join(directory, page), "utf8"));
     return new Map(pages.map((page) => [nameIn(page), new Set(["--help", ...flagsIn(page)])]));
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
 }
 

@@ -81,10 +81,10 @@ function packageViolations(module: Module, at: string, file: string, imported: s
 
 /** The folder or subfolder that has a row in the table; the top folder where none has. */
 function moduleOf(modules: Modules, sourcePath: string): string {
-  const folders = path.dirname(sourcePath).split("/");
-  const names = folders.map((_, at) => folders.slice(0, at + 1).join("/"));
+  const directories = path.dirname(sourcePath).split("/");
+  const names = directories.map((_, at) => directories.slice(0, at + 1).join("/"));
   return (
-    names.findLast((name) => (modules[name] ?? defaultRowOf(modules, name)) !== undefined) ?? (folders[0] as string)
+    names.findLast((name) => (modules[name] ?? defaultRowOf(modules, name)) !== undefined) ?? (directories[0] as string)
   );
 }
 

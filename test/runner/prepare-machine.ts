@@ -19,12 +19,12 @@ export function setup(): void {
 function preferSystemPython(): void {
   const python = "/usr/bin/python3";
   if (!existsSync(python)) return;
-  const folder = join(import.meta.dirname, "../../build/python");
-  mkdirSync(folder, { recursive: true });
+  const directory = join(import.meta.dirname, "../../build/python");
+  mkdirSync(directory, { recursive: true });
   try {
-    symlinkSync(python, join(folder, "python3"));
+    symlinkSync(python, join(directory, "python3"));
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
   }
-  process.env["PATH"] = `${folder}:${process.env["PATH"]}`;
+  process.env["PATH"] = `${directory}:${process.env["PATH"]}`;
 }

@@ -75,14 +75,14 @@ describe("a skipped test", () => {
 
   /** The exit status and the last line of `summary.ts` for a run with one passed and one skipped test. */
   function summaryOf({ file, name, full }: typeof listed) {
-    const folder = mkdtempSync(join(tmpdir(), "weave-summary-"));
-    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const directory = mkdtempSync(join(tmpdir(), "weave-summary-"));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
     const assertionResults = [
       { fullName: "another test", status: "passed" },
       { fullName: name, status: "skipped" },
     ];
     const testResults = [{ name: join(root, file), status: "passed", assertionResults }];
-    const report = join(folder, "report.json");
+    const report = join(directory, "report.json");
     writeFileSync(report, JSON.stringify({ testResults }));
     const env = { ...process.env, WEAVE_TEST_FULL: full };
     const { status, stdout } = spawnSync(process.execPath, ["test/runner/summary.ts", report], { cwd: root, env });

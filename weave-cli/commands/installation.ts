@@ -1,7 +1,7 @@
 /** Commands that connect weave to the host's container runtimes and shell. */
 
 import { type Command, Option } from "commander";
-import { defaultCniFolders } from "../../api/defaults.ts";
+import { defaultCniDirectories } from "../../api/defaults.ts";
 import { printLines } from "../output.ts";
 import { command, lazily, noun } from "./command.ts";
 import { durationOption } from "./duration-option.ts";
@@ -109,8 +109,8 @@ export function addCommands(program: Command): void {
 
 function withCniDirectories(made: Command): Command {
   return made
-    .option("--bin-dir <DIRECTORY>", "the runtime's folder for plugins", defaultCniFolders.binDir)
-    .option("--conf-dir <DIRECTORY>", "the runtime's folder for networks", defaultCniFolders.confDir);
+    .option("--bin-dir <DIRECTORY>", "the runtime's folder for plugins", defaultCniDirectories.binDir)
+    .option("--conf-dir <DIRECTORY>", "the runtime's folder for networks", defaultCniDirectories.confDir);
 }
 
 function serverOption(): Option {

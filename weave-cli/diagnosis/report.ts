@@ -44,9 +44,9 @@ export async function report(file: string | undefined, { json = false }: { reado
   assertRoot("report");
   const name = `weave-${hostname()}-${new Date().toISOString().slice(0, 19).replaceAll(":", "")}`;
   const archive = resolve(file ?? `${name}.tar.gz`);
-  const folder = mkdtempSync(join(tmpdir(), "weave-report-"));
+  const directory = mkdtempSync(join(tmpdir(), "weave-report-"));
   try {
-    const place = join(folder, name);
+    const place = join(directory, name);
     mkdirSync(join(place, "host"), { recursive: true });
     const put = (path: string, text: string) => writeFileSync(join(place, path), text);
     const ofRouter = await reportOfRouter().catch((error: Error) => ({ missing: error.message }));
@@ -61,15 +61,15 @@ export async function report(file: string | undefined, { json = false }: { reado
     } catch (error) {
       put("router.log", `missing: ${(error as Error).message}\n`);
     }
-    const packed = join(folder, "archive");
-    await run("tar", ["-czf", packed, "-C", folder, name], { timeoutMs });
+    const packed = join(directory, "archive");
+    await run("tar", ["-czf", packed, "-C", directory, name], { timeoutMs });
     try {
       writePrivately(archive, readFileSync(packed));
     } catch (cause) {
       throw cliError("SETUP_NOT_POSSIBLE", `cannot write the report: ${(cause as Error).message}. Name another file`);
     }
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   }
   printLines(archive);
 }

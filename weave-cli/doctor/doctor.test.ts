@@ -163,18 +163,18 @@ test("a cause comes before its consequences, also if it is only a warning", () =
 });
 
 test("a CNI configuration that runtimes take before weave's is named, where weave's is installed", () => {
-  const folder = mkdtempSync(join(tmpdir(), "weave-doctor-"));
+  const directory = mkdtempSync(join(tmpdir(), "weave-doctor-"));
   const found = (...files: readonly string[]) => {
-    for (const file of files) writeFileSync(join(folder, file), "{}");
-    return problems(cniFindings(folder));
+    for (const file of files) writeFileSync(join(directory, file), "{}");
+    return problems(cniFindings(directory));
   };
   try {
     expect(found("05-cilium.conflist")).toEqual([]);
     expect(found("10-weave.conflist")).toEqual(["warn cni"]);
-    rmSync(join(folder, "05-cilium.conflist"));
+    rmSync(join(directory, "05-cilium.conflist"));
     expect(found("20-other.conf", "00-notes.txt")).toEqual([]);
-    expect(problems(cniFindings(join(folder, "none")))).toEqual([]);
+    expect(problems(cniFindings(join(directory, "none")))).toEqual([]);
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 });

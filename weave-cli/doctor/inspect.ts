@@ -9,7 +9,7 @@ import { existsSync } from "node:fs";
 import { access, constants, stat, statfs } from "node:fs/promises";
 import { isIPv6 } from "node:net";
 import { dirname } from "node:path";
-import { defaultCniFolders, directTunnelBytes } from "../../api/defaults.ts";
+import { defaultCniDirectories, directTunnelBytes } from "../../api/defaults.ts";
 import { type Cidr, formatCidr } from "../../base/address.ts";
 import { fallBackTo } from "../../base/ignored-errors.ts";
 import { minOf } from "../../base/lists.ts";
@@ -89,7 +89,7 @@ export async function inspectHost(options: InspectOptions): Promise<readonly Fin
       rangeUse,
     }),
     ...pathFindings({ underlayPaths: pathsFound, packetBytes, tunnelBytes, port }),
-    ...cniFindings(defaultCniFolders.confDir),
+    ...cniFindings(defaultCniDirectories.confDir),
     ...stateFindings(state),
     ...resourceFindings(resources),
     ownClockFinding(Date.now()),

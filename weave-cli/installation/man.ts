@@ -5,9 +5,9 @@ import type { Command } from "commander";
 import { textOf } from "../commands/command.ts";
 import { exitStatuses } from "../exit-code.ts";
 
-export function writeManual(program: Command, folder: string): void {
-  mkdirSync(folder, { recursive: true });
-  for (const { name, text } of pagesOf(program)) writeFileSync(join(folder, `${name}.1`), text);
+export function writeManual(program: Command, directory: string): void {
+  mkdirSync(directory, { recursive: true });
+  for (const { name, text } of pagesOf(program)) writeFileSync(join(directory, `${name}.1`), text);
 }
 
 interface Page {

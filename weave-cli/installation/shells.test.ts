@@ -42,25 +42,27 @@ test("bash completes by asking the command", async () => {
 });
 
 test("each command has a manual page, of which groff has nothing to say", async () => {
-  const folder = mkdtempSync(`${tmpdir()}/weave-man-`);
+  const directory = mkdtempSync(`${tmpdir()}/weave-man-`);
   try {
-    await run(weave, ["man", folder]);
-    const pages = readdirSync(folder);
+    await run(weave, ["man", directory]);
+    const pages = readdirSync(directory);
     expect(pages).toEqual(
       expect.arrayContaining(["weave.1", "weave-flows.1", "weave-policy-explain.1", "weave-lab-up.1"]),
     );
-    const summaries = pages.map((page) => /^weave.* \\- (.*)$/m.exec(readFileSync(`${folder}/${page}`, "utf8"))?.[1]);
+    const summaries = pages.map(
+      (page) => /^weave.* \\- (.*)$/m.exec(readFileSync(`${directory}/${page}`, "utf8"))?.[1],
+    );
     const summary = /^[A-Z][a-z]+ (?=.{0,60}$).*[^.]$/;
     expect(summaries.filter((text) => !summary.test(text?.replaceAll("\\-", "-") ?? ""))).toEqual([]);
     const { stdout, stderr } = await run("groff", [
       "-man",
       "-Tutf8",
       "-ww",
-      ...pages.map((page) => `${folder}/${page}`),
+      ...pages.map((page) => `${directory}/${page}`),
     ]);
     expect(stderr).toBe("");
     expect(stdout).toContain("dns-lookup");
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 });

@@ -32,14 +32,14 @@ export interface K3sOptions extends WaitOptions {
 
 type Stored = ReturnType<typeof settingsIn>;
 
-const serverFolder = "/var/lib/rancher/k3s/server";
+const serverDirectory = "/var/lib/rancher/k3s/server";
 const files = {
   configuration: "/etc/rancher/k3s/config.yaml.d/50-weave.yaml",
-  manifests: `${serverFolder}/manifests/weave.yaml`,
-  authority: `${serverFolder}/tls/server-ca.crt`,
-  authorityKey: `${serverFolder}/tls/server-ca.key`,
+  manifests: `${serverDirectory}/manifests/weave.yaml`,
+  authority: `${serverDirectory}/tls/server-ca.crt`,
+  authorityKey: `${serverDirectory}/tls/server-ca.key`,
 };
-const chartsFolder = `${installation}/deploy/helm`;
+const chartsDirectory = `${installation}/deploy/helm`;
 const defaultName = "k3s";
 /**
  * The candidates for the range of Services: k3s's default, then the /16 parts of kubeadm's default.
@@ -70,7 +70,7 @@ export async function prepareK3s(given: string | undefined, options: K3sOptions)
   const fixed = stored ?? (await firstSettings(client, cluster, mesh.range));
   const keptToken = options.replaceToken ? undefined : known?.token;
   if (keptToken === undefined) assertMayInvite(cluster, members, options, stored);
-  const chart = await packChart(chartsFolder);
+  const chart = await packChart(chartsDirectory);
   await ensureAuthority();
 
   const meshToken = keptToken ?? (await newToken(client, cluster, `${address}:${status.router.port}`, members));
@@ -120,7 +120,7 @@ function readStored(): Stored | undefined {
 }
 
 function hasK3sStarted(): boolean {
-  return existsSync(`${serverFolder}/cred`) || existsSync("/var/lib/rancher/k3s/agent/kubelet.kubeconfig");
+  return existsSync(`${serverDirectory}/cred`) || existsSync("/var/lib/rancher/k3s/agent/kubelet.kubeconfig");
 }
 
 /** @throws API_REQUEST_INVALID */
@@ -272,7 +272,7 @@ function write(file: string, text: string): boolean {
 }
 
 function warnOfUnpublishedImage(): void {
-  if (/^image: weave:latest$/m.test(readFileSync(`${chartsFolder}/weave/values.yaml`, "utf8")))
+  if (/^image: weave:latest$/m.test(readFileSync(`${chartsDirectory}/weave/values.yaml`, "utf8")))
     note(
       "weave: warning: this build is no release, so each node needs the image weave:latest. Name another with --image",
     );

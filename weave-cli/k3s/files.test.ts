@@ -28,13 +28,13 @@ test.each([settings, { ...settings, image: undefined }])("a later run reads the 
 
 // k3s upgrades the release whenever its manifests change.
 test("a second run writes the same files, even from a reinstalled chart", async () => {
-  const folder = mkdtempSync(join(tmpdir(), "weave-chart-"));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  cpSync(new URL("../../deploy/helm", import.meta.url), folder, { recursive: true });
+  const directory = mkdtempSync(join(tmpdir(), "weave-chart-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  cpSync(new URL("../../deploy/helm", import.meta.url), directory, { recursive: true });
   const filesFor = async (given: K3sSettings) =>
-    [serverConfiguration(given, mesh), manifests(given, mesh, await packChart(folder))] as const;
+    [serverConfiguration(given, mesh), manifests(given, mesh, await packChart(directory))] as const;
   const first = await filesFor(settings);
-  utimesSync(join(folder, "weave/Chart.yaml"), 1_000, 1_000);
+  utimesSync(join(directory, "weave/Chart.yaml"), 1_000, 1_000);
   expect(await filesFor({ meshToken: "", ...settingsIn(...first) })).toEqual(first);
 });
 

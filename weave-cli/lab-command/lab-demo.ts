@@ -169,7 +169,7 @@ export function closing({ keep, name: labName }: DemoOptions): string {
  * Returns what the user must type to run weave: `weave` if it is on the PATH, or else its path in this installation.
  */
 function typedCommand(): string {
-  const folders = (process.env["PATH"] ?? "").split(delimiter);
-  if (folders.some((folder) => existsSync(join(folder, "weave")))) return "weave";
+  const directories = (process.env["PATH"] ?? "").split(delimiter);
+  if (directories.some((directory) => existsSync(join(directory, "weave")))) return "weave";
   return process.cwd() === installation ? "./weave" : join(installation, "weave");
 }

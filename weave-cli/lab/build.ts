@@ -11,7 +11,7 @@ import { isInUserNamespace } from "../../host/system/user-namespace.ts";
 import { atOnce } from "./at-once.ts";
 import { clearLab, labDown } from "./down.ts";
 import { invalidArgument, labError } from "./error.ts";
-import { launcherOf, passwordFile, programsFolder } from "./host-process.ts";
+import { launcherOf, passwordFile, programsDirectory } from "./host-process.ts";
 import { takeLock } from "./lock.ts";
 import {
   checkLabName,
@@ -21,7 +21,7 @@ import {
   hostsOf,
   type Lab,
   type LabHost,
-  labFolder,
+  labDirectory,
   labNames,
   nameFlag,
   switchNetns,
@@ -78,8 +78,8 @@ async function keepUserNamespace(lab: Lab): Promise<void> {
 
 async function writeFiles(lab: Lab): Promise<void> {
   for (const host of hostsOf(lab)) {
-    const launcher = join(programsFolder(host), "weave");
-    await mkdir(programsFolder(host), { recursive: true });
+    const launcher = join(programsDirectory(host), "weave");
+    await mkdir(programsDirectory(host), { recursive: true });
     await writeFile(launcher, `#!/bin/sh\nexec '${launcherOf(lab, host)}' "$@"\n`);
     await chmod(launcher, 0o755);
   }
@@ -98,7 +98,7 @@ export async function writeHostNames(lab: Lab): Promise<void> {
   // Each name gets one address. With two, IPv6 would be tried first, and labs do not test cuts of a single IP version.
   const lines = hostsOf(lab).map((host) => `${host.address} ${host.name}\n`);
   const local = "127.0.0.1 localhost\n::1 localhost ip6-localhost ip6-loopback\n";
-  await writeFile(join(labFolder(lab.name), "hosts"), local + lines.join(""));
+  await writeFile(join(labDirectory(lab.name), "hosts"), local + lines.join(""));
 }
 
 function check(lab: Lab): void {

@@ -9,7 +9,7 @@ import { fallBackTo } from "../../base/ignored-errors.ts";
 import { namedNamespaces } from "../../host/netns.ts";
 import { takeLock } from "./lock.ts";
 import type { ProcessRecord } from "./process.ts";
-import { checkLabName, isNetnsOf, labFolder, labNames, labsFolder, readJson } from "./state.ts";
+import { checkLabName, isNetnsOf, labDirectory, labNames, labsDirectory, readJson } from "./state.ts";
 import { clearNamespaces, removeMountPoints } from "./virtual-host.ts";
 
 /** Removes a lab. Returns false if there was nothing to remove. @throws LAB_INVALID_ARGUMENT, HOST_COMMAND_FAILED */
@@ -18,7 +18,7 @@ export async function labDown(name: string): Promise<boolean> {
   await using _lock = await takeLock();
   if ((await labNames()).length === 0) {
     await removeMountPoints();
-    await rm(labsFolder, { recursive: true, force: true });
+    await rm(labsDirectory, { recursive: true, force: true });
   }
   return true;
 }
@@ -30,18 +30,18 @@ export async function clearLab(name: string): Promise<boolean> {
   const known = (await labNames()).includes(name);
   if (namespaces.length === 0 && !known) return false;
   await clearNamespaces(namespaces, await holdersOf(name));
-  await rm(labFolder(name), { recursive: true, force: true });
+  await rm(labDirectory(name), { recursive: true, force: true });
   return true;
 }
 
 /** Returns the processes that hold the hosts' namespaces. Reads every `holder.json`, because `lab.json` may be gone. */
 async function holdersOf(name: string): Promise<readonly ProcessRecord[]> {
   const holders = await Promise.all(
-    (await filesIn(labFolder(name))).map((entry) =>
-      readJson<ProcessRecord>(join(labFolder(name), entry, "holder.json")),
+    (await filesIn(labDirectory(name))).map((entry) =>
+      readJson<ProcessRecord>(join(labDirectory(name), entry, "holder.json")),
     ),
   );
   return holders.filter((holder) => holder !== undefined);
 }
 
-const filesIn = (folder: string) => readdir(folder).catch(fallBackTo([], "lab-folder-is-unreadable"));
+const filesIn = (directory: string) => readdir(directory).catch(fallBackTo([], "lab-folder-is-unreadable"));

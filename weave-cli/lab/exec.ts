@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { anyStatus, type RunResult, run, runInForeground } from "../../host/run.ts";
 import { hostEnvironment } from "./host-process.ts";
-import { containerNamed, hostNamed, labFolder, readLab } from "./state.ts";
+import { containerNamed, hostNamed, labDirectory, readLab } from "./state.ts";
 import { entryTo } from "./virtual-host.ts";
 
 export interface LabExecRequest {
@@ -36,7 +36,7 @@ export async function labExec(request: LabExecRequest): Promise<number> {
  */
 export async function withMeshDns(request: LabExecRequest): Promise<LabExecRequest> {
   if (!request.member.includes("c") || !existsSync("/etc/resolv.conf")) return request;
-  const file = join(labFolder((await readLab(request.lab)).name), "resolv.conf");
+  const file = join(labDirectory((await readLab(request.lab)).name), "resolv.conf");
   if (!existsSync(file)) await writeFile(file, `nameserver ${linkLocalAddress}\n`);
   const script = 'mount --bind "$1" /etc/resolv.conf && shift && exec "$@"';
   const args = ["--mount", "--propagation=slave", "sh", "-c", script, "weave", file, request.command, ...request.args];

@@ -17,7 +17,7 @@ import { installation, isProgram } from "../../host/program.ts";
 import { runInBackground } from "../../host/run.ts";
 import { labError } from "./error.ts";
 import { commandLineOf, isLabProcessAlive, type ProcessRecord, processesIn, recordOf } from "./process.ts";
-import { hostsOf, type Lab, type LabHost, labFolder, readHolder } from "./state.ts";
+import { hostsOf, type Lab, type LabHost, labDirectory, readHolder } from "./state.ts";
 import { addressToDial, isLinked } from "./underlay.ts";
 import { entryTo } from "./virtual-host.ts";
 
@@ -29,25 +29,25 @@ export function launcherOf(lab: Lab, host: LabHost): string {
 }
 
 /** The folder that comes first on the host's PATH. It holds only `weave`, unlike the installation's own folder. */
-export function programsFolder(host: LabHost): string {
-  return join(host.folder, "bin");
+export function programsDirectory(host: LabHost): string {
+  return join(host.directory, "bin");
 }
 
 /** Returns the path of a host's copy of the mesh's password. */
 export function passwordFile(lab: string, host = "h1"): string {
-  return join(labFolder(lab), host, "etc/password");
+  return join(labDirectory(lab), host, "etc/password");
 }
 
 export function tokenFile(lab: string): string {
-  return join(labFolder(lab), "token");
+  return join(labDirectory(lab), "token");
 }
 
 /**
  * Returns a client with which code outside the host calls the host's router. The default timeout is long, because all
  * routers of a lab may share one processor.
  */
-export function createLabClient(host: Pick<LabHost, "folder">, timeoutMs = 20_000): WeaveClient {
-  return new WeaveClient({ socket: join(host.folder, "run/weave.sock"), timeoutMs });
+export function createLabClient(host: Pick<LabHost, "directory">, timeoutMs = 20_000): WeaveClient {
+  return new WeaveClient({ socket: join(host.directory, "run/weave.sock"), timeoutMs });
 }
 
 /**
@@ -97,7 +97,7 @@ export async function inviteHosts(lab: Lab, founder: LabHost): Promise<void> {
 /** Starts the host's router, unless it runs already. `awaitRouter` waits until it is ready. @throws LAB_HOST_DOWN */
 export async function startLabRouter(lab: Lab, host: LabHost): Promise<void> {
   if ((await processesOf(host, "router")).length > 0) return;
-  await mkdir(join(host.folder, "run"), { recursive: true, mode: 0o755 });
+  await mkdir(join(host.directory, "run"), { recursive: true, mode: 0o755 });
   const inside = [...(await entryTo(lab, host)), "--", launcherOf(lab, host), ...launchArguments(lab, host)];
   const pid = await runInBackground("nsenter", inside, {
     logFile: consoleLog(host),
@@ -115,7 +115,7 @@ export async function startLabRouter(lab: Lab, host: LabHost): Promise<void> {
  */
 export async function awaitRouter(lab: Lab, host: LabHost, idleMsMax = 60_000, signal?: AbortSignal): Promise<void> {
   const client = createLabClient(host);
-  const { socket, startStep } = runPaths({ WEAVE_RUN_DIR: join(host.folder, "run") });
+  const { socket, startStep } = runPaths({ WEAVE_RUN_DIR: join(host.directory, "run") });
   const progress = {
     async pids() {
       // Prefer the launched process: it is not recognizable as a router until `nsenter` and the launcher have run.
@@ -158,7 +158,7 @@ export async function awaitRouter(lab: Lab, host: LabHost, idleMsMax = 60_000, s
 
 export function hostEnvironment(lab: Lab, host: LabHost): Readonly<Record<string, string>> {
   return {
-    PATH: `${programsFolder(host)}:${process.env["PATH"] ?? "/usr/sbin:/usr/bin:/sbin:/bin"}`,
+    PATH: `${programsDirectory(host)}:${process.env["PATH"] ?? "/usr/sbin:/usr/bin:/sbin:/bin"}`,
     // Lab hosts share the ids of firmware and disk. Override these ids, so that they look like separate machines.
     WEAVE_MACHINE_FACTS: `${lab.name}/${host.name}/${lab.createdAt}`,
     WEAVE_LAB: lab.name,
@@ -168,7 +168,7 @@ export function hostEnvironment(lab: Lab, host: LabHost): Readonly<Record<string
 
 /** Where the router's standard output and error go. */
 export function consoleLog(host: LabHost): string {
-  return join(host.folder, "log/console.log");
+  return join(host.directory, "log/console.log");
 }
 
 /** Returns the end of the file's last line, or an empty string if the file is missing or empty. */

@@ -70,5 +70,5 @@ export async function ensureLine(lab: Lab, host: LabHost): Promise<void> {
 }
 
 function rulesFile(host: LabHost): string {
-  return join(host.folder, "line.rules");
+  return join(host.directory, "line.rules");
 }

@@ -68,5 +68,5 @@ async function startProxy(host: LabHost, mapPort: string): Promise<MapProxy> {
 }
 
 function proxyFile(host: LabHost): string {
-  return join(host.folder, "map.json");
+  return join(host.directory, "map.json");
 }

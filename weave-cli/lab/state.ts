@@ -104,7 +104,7 @@ export interface LabHost {
   /** The host's IPv6 address on the underlay, if it has one. A host behind a NAT has none. */
   readonly address6: string | undefined;
   readonly mac: string;
-  readonly folder: string;
+  readonly directory: string;
   readonly containers: readonly LabContainer[];
 }
 
@@ -115,7 +115,7 @@ export interface LabContainer {
   readonly netns: string;
 }
 
-export const labsFolder = "/run/weave-lab";
+export const labsDirectory = "/run/weave-lab";
 export const hostsMax = 200;
 export const containersMax = 100;
 /** How many times a host can move. After move N it is in 10.99.N.0/24, and 10.99.255.0/24 is reserved for tests. */
@@ -127,8 +127,8 @@ export const movesMax = 254;
 export const publicSubnets = { first: "198.51.100", moved: "192.0.2", uplink2: "203.0.113" } as const;
 const namePattern = /^[a-z0-9][a-z0-9-]{0,23}$/;
 
-export function labFolder(name: string): string {
-  return join(labsFolder, name);
+export function labDirectory(name: string): string {
+  return join(labsDirectory, name);
 }
 
 /** @throws LAB_INVALID_ARGUMENT */
@@ -140,7 +140,7 @@ export function checkLabName(name: string): void {
 /** @throws LAB_UNKNOWN */
 export async function readLab(name: string): Promise<Lab> {
   checkLabName(name);
-  const lab = await readJson<Lab>(join(labFolder(name), "lab.json"));
+  const lab = await readJson<Lab>(join(labDirectory(name), "lab.json"));
   if (lab !== undefined) return lab;
   throw unknownLab(name);
 }
@@ -161,13 +161,15 @@ export function nameFlag(name: string): string {
 
 /** Names of all labs that have left anything on this machine. */
 export async function labNames(): Promise<readonly string[]> {
-  const entries = await readdir(labsFolder, { withFileTypes: true }).catch(fallBackTo([], "lab-folder-is-unreadable"));
+  const entries = await readdir(labsDirectory, { withFileTypes: true }).catch(
+    fallBackTo([], "lab-folder-is-unreadable"),
+  );
   return entries.filter((entry) => entry.isDirectory()).map((entry) => entry.name);
 }
 
 export async function writeLab(lab: Lab): Promise<void> {
-  await mkdir(labFolder(lab.name), { recursive: true, mode: 0o700 });
-  await writeJson(join(labFolder(lab.name), "lab.json"), lab);
+  await mkdir(labDirectory(lab.name), { recursive: true, mode: 0o700 });
+  await writeJson(join(labDirectory(lab.name), "lab.json"), lab);
 }
 
 export function hostsOf(lab: Lab): readonly LabHost[] {
@@ -207,11 +209,11 @@ export function isNetnsOf(lab: string, netns: string): boolean {
 
 /** Returns the idle process that keeps the host's namespaces alive, or undefined if the host is down. */
 export function readHolder(host: LabHost): Promise<ProcessRecord | undefined> {
-  return readJson<ProcessRecord>(join(host.folder, "holder.json"));
+  return readJson<ProcessRecord>(join(host.directory, "holder.json"));
 }
 
 export async function writeHolder(host: LabHost, holder: ProcessRecord | undefined): Promise<void> {
-  const file = join(host.folder, "holder.json");
+  const file = join(host.directory, "holder.json");
   if (holder === undefined) await rm(file, { force: true });
   else await writeJson(file, holder);
 }
@@ -264,7 +266,7 @@ function hostNumber(lab: Lab, number: number): LabHost {
     address4,
     address6,
     mac: `02:99:00:00:00:${number.toString(16).padStart(2, "0")}`,
-    folder: join(labFolder(lab.name), name),
+    directory: join(labDirectory(lab.name), name),
     containers: Array.from({ length: lab.containers }, (_, i) => ({
       name: `${name}c${i + 1}`,
       netns: `${prefix}${name}c${i + 1}`,

@@ -29,8 +29,8 @@ import {
 import {
   type Lab,
   type LabHost,
-  labFolder,
-  labsFolder,
+  labDirectory,
+  labsDirectory,
   nameFlag,
   namespacesOf,
   readHolder,
@@ -40,7 +40,7 @@ import {
 } from "./state.ts";
 import { plugIn, unfilterBridges, unplug } from "./underlay.ts";
 
-const ownFolders: readonly (readonly [string, string])[] = [
+const ownDirectories: readonly (readonly [string, string])[] = [
   ["run", "/run/weave"],
   ["log", "/var/log/weave"],
   ["state", "/var/lib/weave"],
@@ -51,7 +51,8 @@ const ownFolders: readonly (readonly [string, string])[] = [
  * Makes the namespaces of the host and its NAT routers, plugs it into the switch, and makes its containers' namespaces.
  */
 export async function powerOn(lab: Lab, host: LabHost): Promise<void> {
-  for (const [folder] of ownFolders) await mkdir(join(host.folder, folder), { recursive: true, mode: 0o755 });
+  for (const [directory] of ownDirectories)
+    await mkdir(join(host.directory, directory), { recursive: true, mode: 0o755 });
   for (const netns of namespacesOf(host)) await run("ip", ["netns", "add", netns]);
   // Imitate a stock kernel, where br_netfilter is a module that nothing has loaded.
   await unfilterBridges(netnsOfName(host.netns));
@@ -77,7 +78,7 @@ export async function powerOff(lab: Lab, host: LabHost): Promise<number> {
   await unplug(lab, host);
   await writeHolder(host, undefined);
   // A reboot clears /run.
-  await rm(join(host.folder, "run"), { recursive: true, force: true });
+  await rm(join(host.directory, "run"), { recursive: true, force: true });
   return killed;
 }
 
@@ -151,10 +152,10 @@ async function startHolder(host: LabHost): Promise<ProcessRecord> {
 }
 
 async function mountOwnPlaces(lab: Lab, host: LabHost, holder: ProcessRecord): Promise<void> {
-  const bound: (readonly [string, string])[] = ownFolders.map(([own, place]) => [join(host.folder, own), place]);
-  bound.push([join(labFolder(lab.name), "hosts"), "/etc/hosts"]);
+  const bound: (readonly [string, string])[] = ownDirectories.map(([own, place]) => [join(host.directory, own), place]);
+  bound.push([join(labDirectory(lab.name), "hosts"), "/etc/hosts"]);
   if (existsSync("/etc/machine-id")) {
-    const file = join(host.folder, "machine-id");
+    const file = join(host.directory, "machine-id");
     if (!existsSync(file)) await writeFile(file, `${machineIdOf(lab, host)}\n`);
     bound.push([file, "/etc/machine-id"]);
   }
@@ -163,7 +164,7 @@ async function mountOwnPlaces(lab: Lab, host: LabHost, holder: ProcessRecord): P
   for (const mountPoint of await mountPointsAbove(bound.map(([, place]) => place))) {
     await run("nsenter", [...inside, "mount", "--make-private", mountPoint]);
   }
-  const table = join(host.folder, "fstab");
+  const table = join(host.directory, "fstab");
   await writeFile(table, bound.map(([own, place]) => `${own} ${place} none bind 0 0\n`).join(""));
   await run("nsenter", [...inside, "mount", "--all", "--fstab", table]);
 }
@@ -174,7 +175,7 @@ async function mountOwnPlaces(lab: Lab, host: LabHost, holder: ProcessRecord): P
  */
 export async function makeMountPoints(): Promise<void> {
   const made: string[] = [];
-  for (const [, place] of ownFolders) {
+  for (const [, place] of ownDirectories) {
     if (existsSync(place)) continue;
     await mkdir(place, { recursive: true, mode: 0o755 });
     made.push(place);
@@ -187,21 +188,21 @@ export async function makeMountPoints(): Promise<void> {
 /** Removes only empty mount points that labs created, in case weave was installed on the machine since. */
 export async function removeMountPoints(): Promise<void> {
   for (const place of (await readJson<string[]>(madeFile)) ?? []) {
-    if (ownFolders.some(([, known]) => known === place)) await run("rmdir", [place], { acceptStatus: [0, 1] });
+    if (ownDirectories.some(([, known]) => known === place)) await run("rmdir", [place], { acceptStatus: [0, 1] });
   }
   await rm(madeFile, { force: true });
 }
 
-const madeFile = join(labsFolder, "made-folders.json");
+const madeFile = join(labsDirectory, "made-folders.json");
 
 /** The mount points that contain these paths. They must be private, or our bind mounts would appear on the machine. */
 async function mountPointsAbove(places: readonly string[]): Promise<ReadonlySet<string>> {
   const mounted = (await readFile("/proc/self/mountinfo", "utf8")).split("\n").map((line) => line.split(" ")[4] ?? "");
   const points = new Set(mounted.filter((point) => point !== ""));
   const above = places.map((place) => {
-    let folder = place;
-    while (folder !== "/" && !points.has(folder)) folder = dirname(folder);
-    return folder;
+    let directory = place;
+    while (directory !== "/" && !points.has(directory)) directory = dirname(directory);
+    return directory;
   });
   return new Set(above);
 }

@@ -9,8 +9,8 @@ import { run } from "../../host/run.ts";
 import { mainPidOf } from "../../host/system/unit-pid.ts";
 import { cliError } from "../error.ts";
 
-const unitFolder = "/etc/systemd/system";
-const templateFolder = `${installation}/deploy/systemd`;
+const unitDirectory = "/etc/systemd/system";
+const templateDirectory = `${installation}/deploy/systemd`;
 const routerUnit = "weave.service";
 const units = [routerUnit, "weave-datapath.service"] as const;
 /** The first line of the units that weave writes. A unit without this line is the user's, and is left alone. */
@@ -33,7 +33,7 @@ export function isSystemd(): boolean {
 
 /** Whether this command comes from the deb or rpm package. Packages contain finished units, and no unit templates. */
 export function isPackaged(): boolean {
-  return !existsSync(templateFolder);
+  return !existsSync(templateDirectory);
 }
 
 export async function controlRouterUnit(action: "start" | "stop"): Promise<void> {
@@ -68,7 +68,7 @@ export async function startAtBoot(isWanted: boolean): Promise<boolean> {
   if ((await isRouterUnit("enabled")) === isWanted) return false;
   await run("systemctl", [isWanted ? "enable" : "disable", routerUnit], { timeoutMs });
   // Flush the change to disk, because a power cut may follow at once.
-  await run("sync", ["-f", unitFolder], { timeoutMs });
+  await run("sync", ["-f", unitDirectory], { timeoutMs });
   return true;
 }
 
@@ -89,29 +89,29 @@ export async function installUnits(): Promise<void> {
     return present === undefined || (present !== text && present.startsWith(mark));
   });
   try {
-    for (const [unit, text] of outdated) placeFile(`${unitFolder}/${unit}`, 0o644, text);
+    for (const [unit, text] of outdated) placeFile(`${unitDirectory}/${unit}`, 0o644, text);
   } catch (cause) {
     const remedy = "Make it writable, or run weave launch --foreground from a unit of your own";
-    throw cliError("SETUP_NOT_POSSIBLE", `cannot write to ${unitFolder}: ${(cause as Error).message}. ${remedy}`);
+    throw cliError("SETUP_NOT_POSSIBLE", `cannot write to ${unitDirectory}: ${(cause as Error).message}. ${remedy}`);
   }
   if (outdated.length > 0) await run("systemctl", ["daemon-reload"], { timeoutMs });
 }
 
 /** Removes the units that `installUnits` wrote, and returns their paths. */
 export async function removeUnits(): Promise<readonly string[]> {
-  const files = units.filter((unit) => textOf(unit)?.startsWith(mark)).map((unit) => `${unitFolder}/${unit}`);
+  const files = units.filter((unit) => textOf(unit)?.startsWith(mark)).map((unit) => `${unitDirectory}/${unit}`);
   for (const file of files) rmSync(file);
   if (files.length > 0) await run("systemctl", ["daemon-reload"], { timeoutMs });
   return files;
 }
 
 function textOf(unit: string): string | undefined {
-  const file = `${unitFolder}/${unit}`;
+  const file = `${unitDirectory}/${unit}`;
   return existsSync(file) ? readFileSync(file, "utf8") : undefined;
 }
 
 /** Returns the text of each unit by its name: the template, with `root` filled in as the installation's folder. */
 export function unitTexts(root: string): ReadonlyMap<string, string> {
   const filled = (text: string) => mark + text.replaceAll("@root@", root);
-  return new Map(units.map((unit) => [unit, filled(readFileSync(`${templateFolder}/${unit}`, "utf8"))]));
+  return new Map(units.map((unit) => [unit, filled(readFileSync(`${templateDirectory}/${unit}`, "utf8"))]));
 }

@@ -80,7 +80,9 @@ export class BenchLab implements AsyncDisposable {
 
   /** How often a path died or moved to another address so far, by the logs of all hosts. */
   async pathChanges(): Promise<number> {
-    const logs = await Promise.all(this.hosts.map(({ folder }) => readFile(join(folder, "log/router.log"), "utf8")));
+    const logs = await Promise.all(
+      this.hosts.map(({ directory }) => readFile(join(directory, "log/router.log"), "utf8")),
+    );
     return logs.join("").match(/"(direct-path-died|endpoint-changed)"/g)?.length ?? 0;
   }
 

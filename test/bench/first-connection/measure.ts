@@ -52,23 +52,26 @@ export async function measureFirstConnection(
     { hosts: 3, bare: {} },
     { beforeAll: (up) => Object.assign(steps, { up }), afterAll: (down) => Object.assign(steps, { down }) },
   );
-  const folder = join(tmpdir(), `weave-${lab.name}`);
+  const directory = join(tmpdir(), `weave-${lab.name}`);
   try {
     await steps.up();
-    await mkdir(folder, { recursive: true });
-    await makeBusyboxImage(folder);
-    await writeFile(join(folder, "policy.json"), JSON.stringify(policy));
+    await mkdir(directory, { recursive: true });
+    await makeBusyboxImage(directory);
+    await writeFile(join(directory, "policy.json"), JSON.stringify(policy));
     await run("gcc", [
       "-O2",
       "-Wall",
       "-Werror",
       "-static",
       "-o",
-      join(folder, "connect"),
+      join(directory, "connect"),
       join(import.meta.dirname, "connect.c"),
     ]);
     lab.start("h3", "busybox", "httpd", "-f");
-    const hosts = await Promise.all([hostWith(lab, "h1", "weave", folder), hostWith(lab, "h2", programBefore, folder)]);
+    const hosts = await Promise.all([
+      hostWith(lab, "h1", "weave", directory),
+      hostWith(lab, "h2", programBefore, directory),
+    ]);
     const results: Result[] = [];
     for (const beside of crowds) {
       say(`measuring beside ${beside} containers`);
@@ -83,21 +86,21 @@ export async function measureFirstConnection(
     return results;
   } finally {
     await steps.down();
-    await endContainers(folder);
-    await rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
+    await endContainers(directory);
+    await rm(directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
   }
 }
 
-async function hostWith(lab: MeshLab, name: string, program: string, folder: string) {
-  await startDocker(lab, name, folder, { release: 28 });
-  await lab.ok(name, dockerClient, "load", "--quiet", `--input=${folder}/busybox.tar`);
+async function hostWith(lab: MeshLab, name: string, program: string, directory: string) {
+  await startDocker(lab, name, directory, { release: 28 });
+  await lab.ok(name, dockerClient, "load", "--quiet", `--input=${directory}/busybox.tar`);
   await lab.ok(name, program, "launch");
-  await lab.ok(name, program, "apply", "-f", join(folder, "policy.json"));
+  await lab.ok(name, program, "apply", "-f", join(directory, "policy.json"));
   const hasNetwork = async () => (await lab.exec(name, dockerClient, "network", "inspect", "weave")).status === 0;
   await until(hasNetwork, { what: `Docker's network weave on ${name}`, everyMs: 300 });
-  const docker = dockerAt(join(folder, name, "run/docker.sock"));
+  const docker = dockerAt(join(directory, name, "run/docker.sock"));
   const create = async (settings: object) => {
-    const HostConfig = { NetworkMode: "weave", Binds: [`${folder}/connect:/connect`] };
+    const HostConfig = { NetworkMode: "weave", Binds: [`${directory}/connect:/connect`] };
     const created = await docker("POST", "/containers/create", { Labels: { app: "web" }, HostConfig, ...settings });
     return `/containers/${JSON.parse(created).Id}`;
   };

@@ -86,7 +86,7 @@ export class Hosts implements AsyncDisposable {
     },
   );
   readonly name = this.#lab.name;
-  readonly #folder = join(tmpdir(), `weave-${this.name}`);
+  readonly #directory = join(tmpdir(), `weave-${this.name}`);
   #state: Promise<Lab> | undefined;
   #mesh: Promise<void> | undefined;
   #image: Promise<void> | undefined;
@@ -240,10 +240,10 @@ export class Hosts implements AsyncDisposable {
   async #startDockerHost(name: string, release: DockerRelease, hasWeave: boolean): Promise<DockerHost> {
     say(`starting Docker ${release} on ${name}`);
     const host = await this.#host(name);
-    await startDocker(this.#lab, name, this.#folder, { release });
-    this.#image ??= makeBusyboxImage(this.#folder);
+    await startDocker(this.#lab, name, this.#directory, { release });
+    this.#image ??= makeBusyboxImage(this.#directory);
     await this.#image;
-    await this.#docker(name, "load", "--quiet", `--input=${this.#folder}/busybox.tar`);
+    await this.#docker(name, "load", "--quiet", `--input=${this.#directory}/busybox.tar`);
     await this.#docker(name, "network", "create", "own");
     const onBridge = await this.#runContainers(name, "own", hasWeave ? [] : publishing);
     if (!hasWeave) return { ...host, name, onBridge, onWeave: onBridge };
@@ -271,7 +271,7 @@ export class Hosts implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#steps.down();
-    await endContainers(this.#folder);
-    await rm(this.#folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
+    await endContainers(this.#directory);
+    await rm(this.#directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
   }
 }

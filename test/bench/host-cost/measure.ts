@@ -2,7 +2,7 @@
 import { once } from "node:events";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { labFolder, readJson, writeJson } from "../../../weave-cli/lab/state.ts";
+import { labDirectory, readJson, writeJson } from "../../../weave-cli/lab/state.ts";
 import { say } from "../progress.ts";
 import { buildExchange, type Column, exchange, exchangeCommand, type Pair, type Path } from "./exchange.ts";
 import { Hosts } from "./hosts.ts";
@@ -39,7 +39,7 @@ const batchRounds = 10;
  */
 const countedBatchMsMin = 500;
 
-const pathsFile = (lab: string) => join(labFolder(lab), "host-cost.json");
+const pathsFile = (lab: string) => join(labDirectory(lab), "host-cost.json");
 
 /** Calls `report` while the lab is still up. @throws if a host does not start */
 export async function measureHostCost(

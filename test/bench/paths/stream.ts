@@ -8,7 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { netnsOfName } from "../../../host/netns.ts";
 import { runInBackground } from "../../../host/run.ts";
 import { entryInto } from "../../../weave-cli/lab/exec.ts";
-import { hostNamed, type Lab, labFolder } from "../../../weave-cli/lab/state.ts";
+import { hostNamed, type Lab, labDirectory } from "../../../weave-cli/lab/state.ts";
 import { home, type Running } from "../lab-networks.ts";
 import { prioritize } from "../priority.ts";
 
@@ -45,7 +45,10 @@ export class Stream {
 
   /** From the home to the office. The programs end with the lab. */
   static async start(lab: Lab, running: Running, signal: AbortSignal): Promise<Stream> {
-    const [captureFile, pingFile] = [join(labFolder(lab.name), "capture.log"), join(labFolder(lab.name), "ping.log")];
+    const [captureFile, pingFile] = [
+      join(labDirectory(lab.name), "capture.log"),
+      join(labDirectory(lab.name), "ping.log"),
+    ];
     const netns = netnsOfName(hostNamed(lab, home).netns);
     const capture = ["-i", "any", "-n", "-q", "-l", "-tt", "-s", "128", "(tcp or udp) and not host 127.0.0.1"];
     prioritize(await runInBackground("tcpdump", capture, { netns, logFile: captureFile }));

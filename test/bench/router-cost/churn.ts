@@ -29,12 +29,12 @@ export const churn: Situation = {
       { hosts: 2, bare: {} },
       { beforeAll: (up) => Object.assign(steps, { up }), afterAll: (down) => Object.assign(steps, { down }) },
     );
-    const folder = join(tmpdir(), `weave-${lab.name}`);
+    const directory = join(tmpdir(), `weave-${lab.name}`);
     try {
       await steps.up();
       const state = await readLab(lab.name);
       const [runner, bystander] = [hostNamed(state, "h1"), hostNamed(state, "h2")];
-      await startRunner(lab, runner, folder, weave);
+      await startRunner(lab, runner, directory, weave);
       await inviteHosts(state, runner);
       await startBystander(lab, weave);
       // This comes first, so that the traffic of the join has ended before the jobs are counted.
@@ -42,16 +42,16 @@ export const churn: Situation = {
       return { ...(await measureJobs(lab, bystander, signal)), ...delays };
     } finally {
       await steps.down();
-      await endContainers(folder);
-      await rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
+      await endContainers(directory);
+      await rm(directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
     }
   },
 };
 
-async function startRunner(lab: MeshLab, runner: LabHost, folder: string, weave: string): Promise<void> {
-  await mkdir(folder, { recursive: true });
-  await Promise.all([makeBusyboxImage(folder), startDocker(lab, "h1", folder, { release: 28 })]);
-  await lab.ok("h1", dockerClient, "load", "--quiet", `--input=${folder}/busybox.tar`);
+async function startRunner(lab: MeshLab, runner: LabHost, directory: string, weave: string): Promise<void> {
+  await mkdir(directory, { recursive: true });
+  await Promise.all([makeBusyboxImage(directory), startDocker(lab, "h1", directory, { release: 28 })]);
+  await lab.ok("h1", dockerClient, "load", "--quiet", `--input=${directory}/busybox.tar`);
   await lab.ok("h1", weave, "launch");
   const hasNetwork = async () => (await lab.exec("h1", dockerClient, "network", "inspect", "weave")).status === 0;
   await until(hasNetwork, { what: "Docker's network weave", everyMs: 300 });
@@ -78,7 +78,7 @@ async function measureNames(lab: MeshLab, runner: LabHost, bystander: LabHost): 
   const [client, probe] = [await makeNamespace(bystander, 1), await makeNamespace(runner, residents + 1)];
   await lab.client("h2").call("POST /v1/containers", { container: client });
   const program = [process.execPath, join(import.meta.dirname, "name-delay.ts")];
-  const words = [join(runner.folder, "run/weave.sock"), probe, String(nameRounds)];
+  const words = [join(runner.directory, "run/weave.sock"), probe, String(nameRounds)];
   const printed = await lab.ok("h2", "nsenter", `--net=${client}`, ...program, ...words);
   const { added, removed } = JSON.parse(printed) as Record<"added" | "removed", number[]>;
   return {

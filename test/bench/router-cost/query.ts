@@ -31,20 +31,20 @@ export const query: Situation = {
       { hosts: 3, bare: {} },
       { beforeAll: (up) => Object.assign(steps, { up }), afterAll: (down) => Object.assign(steps, { down }) },
     );
-    const folder = join(tmpdir(), `weave-${lab.name}`);
+    const directory = join(tmpdir(), `weave-${lab.name}`);
     try {
       await steps.up();
-      await mkdir(folder, { recursive: true });
-      await makeBusyboxImage(folder);
+      await mkdir(directory, { recursive: true });
+      await makeBusyboxImage(directory);
       const server = hostNamed(await readLab(lab.name), "h3").address;
-      await writeFile(join(folder, "resolv.conf"), `nameserver ${server}\n`);
+      await writeFile(join(directory, "resolv.conf"), `nameserver ${server}\n`);
       const flags = ["--keep-in-foreground", "--pid-file=", "--no-resolv", "--no-hosts", "--local-ttl=60"];
       lab.start("h3", "dnsmasq", ...flags, "--address=/example/192.0.2.80");
-      return await compare(await Promise.all([withWeave(lab, folder, weave), dockerAlone(lab, folder)]), signal);
+      return await compare(await Promise.all([withWeave(lab, directory, weave), dockerAlone(lab, directory)]), signal);
     } finally {
       await steps.down();
-      await endContainers(folder);
-      await rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
+      await endContainers(directory);
+      await rm(directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
     }
   },
 };
@@ -57,8 +57,8 @@ interface Host {
   readonly weave: readonly number[];
 }
 
-async function withWeave(lab: MeshLab, folder: string, weave: string): Promise<Host> {
-  const dockerd = await startDockerOn(lab, "h1", folder);
+async function withWeave(lab: MeshLab, directory: string, weave: string): Promise<Host> {
+  const dockerd = await startDockerOn(lab, "h1", directory);
   await lab.ok("h1", weave, "launch");
   const hasNetwork = async () => (await lab.exec("h1", dockerClient, "network", "inspect", "weave")).status === 0;
   await until(hasNetwork, { what: "Docker's network weave", everyMs: 300 });
@@ -68,19 +68,19 @@ async function withWeave(lab: MeshLab, folder: string, weave: string): Promise<H
   return { container, dockerd, weave: processes.map(({ pid }) => pid) };
 }
 
-async function dockerAlone(lab: MeshLab, folder: string): Promise<Host> {
-  const dockerd = await startDockerOn(lab, "h2", folder);
+async function dockerAlone(lab: MeshLab, directory: string): Promise<Host> {
+  const dockerd = await startDockerOn(lab, "h2", directory);
   // Containers on Docker's default bridge do not use Docker's resolver.
   await lab.ok("h2", dockerClient, "network", "create", "own");
   return { container: await startContainer(lab, "h2", "own"), dockerd, weave: [] };
 }
 
 /** Returns the process id of dockerd. */
-async function startDockerOn(lab: MeshLab, host: string, folder: string): Promise<number> {
-  await lab.ok(host, "mount", "--bind", join(folder, "resolv.conf"), "/etc/resolv.conf");
+async function startDockerOn(lab: MeshLab, host: string, directory: string): Promise<number> {
+  await lab.ok(host, "mount", "--bind", join(directory, "resolv.conf"), "/etc/resolv.conf");
   // The labs turn Go's garbage collector off, but it is part of what a query costs.
-  await startDocker(lab, host, folder, { release: 28, wrapper: "env -u GOGC -u GOMEMLIMIT" });
-  await lab.ok(host, dockerClient, "load", "--quiet", `--input=${folder}/busybox.tar`);
+  await startDocker(lab, host, directory, { release: 28, wrapper: "env -u GOGC -u GOMEMLIMIT" });
+  await lab.ok(host, dockerClient, "load", "--quiet", `--input=${directory}/busybox.tar`);
   return Number(await lab.ok(host, "cat", "/run/docker.pid"));
 }
 

@@ -46,14 +46,14 @@ beforeEach(async () => {
   ending = new AbortController();
   const lines: string[] = [];
   log = lines;
-  const folder = mkdtempSync(join(tmpdir(), "weave-agent-"));
+  const directory = mkdtempSync(join(tmpdir(), "weave-agent-"));
   const status = { router: { key: "own", excluded: null }, ipam: { meshId: "1", range: "10.32.0.0/12" } };
   options = {
     server: new ApiServer({ url: server.url, authority: undefined, token: () => undefined }),
     router: { call: async () => ({ addresses: [], checks: [], ...status }) } as unknown as WeaveClient,
     node: "n1",
-    folders: { binDir: join(folder, "bin"), confDir: join(folder, "net.d") },
-    stateDirectory: folder,
+    directories: { binDir: join(directory, "bin"), confDir: join(directory, "net.d") },
+    stateDirectory: directory,
     say: (_level, event, facts) => void lines.push(`${event} ${JSON.stringify(facts)}`),
   };
 });
@@ -66,27 +66,27 @@ afterEach(async () => {
 });
 
 test("a plugin is written only if its bytes differ, so a restart needs no disk space", () => {
-  const [file = ""] = placePlugins(options.folders);
+  const [file = ""] = placePlugins(options.directories);
   const [{ ino }, bytes] = [statSync(file), readFileSync(file)];
-  placePlugins(options.folders);
+  placePlugins(options.directories);
   expect(statSync(file).ino).toBe(ino);
   writeFileSync(file, Buffer.from(bytes).fill("other", bytes.length - 5));
-  placePlugins(options.folders);
+  placePlugins(options.directories);
   expect(readFileSync(file).equals(bytes)).toBe(true);
 });
 
 test.each(["binDir", "confDir"] as const)(
   "a %s that cannot be written keeps pods away until it can",
-  async (folder) => {
+  async (directory) => {
     const now = performance.now.bind(performance);
     vi.spyOn(performance, "now").mockImplementation(() => 50 * now());
-    symlinkSync("missing/folder", options.folders[folder]);
+    symlinkSync("missing/folder", options.directories[directory]);
     await startAgent(options, ending.signal);
     await soon(ownNode).toMatch(/WeaveDown.*cannot install the CNI files in/);
-    expect(existsSync(networkFile(options.folders))).toBe(false);
-    unlinkSync(options.folders[folder]);
+    expect(existsSync(networkFile(options.directories))).toBe(false);
+    unlinkSync(options.directories[directory]);
     await soon(ownNode).toContain("WeaveWorks");
-    expect(existsSync(join(options.folders.binDir, "weave-net"))).toBe(true);
+    expect(existsSync(join(options.directories.binDir, "weave-net"))).toBe(true);
   },
 );
 
@@ -98,24 +98,24 @@ test("an upgrade of kubelet makes the agent ask for ServiceCIDRs again", async (
   server.onRequest(() => {});
   server.store.create(serviceRangesPath, { metadata: { name: "kubernetes" }, spec: { cidrs: ["fd96::/112"] } });
   server.store.patch("/api/v1/nodes/n1", { status: { nodeInfo: { kubeletVersion: "v1.33.0" } } }, true);
-  await soon(() => readFileSync(networkFile(options.folders), "utf8")).toContain("IPv6");
+  await soon(() => readFileSync(networkFile(options.directories), "utf8")).toContain("IPv6");
 });
 
 test("without inotify the agent keeps checking", async () => {
-  const network = new NodeNetwork({ ...options, nodes: new Nodes(), now: () => 0 }, options.folders);
-  writeFileSync(options.folders.confDir, "");
+  const network = new NodeNetwork({ ...options, nodes: new Nodes(), now: () => 0 }, options.directories);
+  writeFileSync(options.directories.confDir, "");
   network.watchFiles(() => {}, ending.signal);
-  rmSync(options.folders.confDir);
+  rmSync(options.directories.confDir);
   await network.reconcileServices();
   expect(await network.reconcile()).toBe("waiting");
-  expect(existsSync(networkFile(options.folders))).toBe(true);
+  expect(existsSync(networkFile(options.directories))).toBe(true);
 });
 
 test("the agent contradicts the controller only after it has worked for 10 seconds", async () => {
   const [nodes, clock] = [new Nodes(), { now: 0 }];
   const conditions = [{ type: "NetworkUnavailable", status: "True", reason: "WeaveRouterNotReady" }];
   nodes.replace([{ metadata: { name: "n1" }, status: { conditions } }]);
-  const network = new NodeNetwork({ ...options, nodes, now: () => clock.now }, options.folders);
+  const network = new NodeNetwork({ ...options, nodes, now: () => clock.now }, options.directories);
   await network.reconcileServices();
   await network.reconcile();
   for (clock.now of [0, 9_999]) expect(await network.tell()).toBe("waiting");
@@ -134,7 +134,7 @@ test.each([
   const router = { call: async () => ({ ...status, checks }) } as unknown as WeaveClient;
   const [nodes, clock] = [new Nodes(), { now: 0 }];
   nodes.replace([{ metadata: { name: "n1" } }]);
-  const network = new NodeNetwork({ ...options, router, nodes, now: () => clock.now }, options.folders);
+  const network = new NodeNetwork({ ...options, router, nodes, now: () => clock.now }, options.directories);
   await network.reconcileServices();
   for (clock.now of [0, 60_000]) await network.reconcile();
   await network.tell();

@@ -2,12 +2,12 @@
 import { join } from "node:path";
 import { run } from "../../../host/run.ts";
 
-/** @returns the files, in `folder` */
+/** @returns the files, in `directory` */
 export async function makeCertificate(
-  folder: string,
+  directory: string,
   ...addresses: string[]
 ): Promise<{ readonly key: string; readonly cert: string }> {
-  const [key, cert] = [join(folder, "key"), join(folder, "cert")];
+  const [key, cert] = [join(directory, "key"), join(directory, "cert")];
   const kind = ["-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "1"];
   const names = addresses.map((address) => `IP:${address}`).join();
   const subject = ["-subj", "/CN=kubernetes", "-addext", `subjectAltName=${names}`];

@@ -16,7 +16,7 @@ import { startApiServer, type TestApiServer } from "./api-server.ts";
 const configMap = "/api/v1/namespaces/weave/configmaps/weave-mesh";
 let api: TestApiServer;
 let server: ApiServer;
-let folder: string;
+let directory: string;
 let controller: ClusterController;
 let running: Promise<void> | undefined;
 /** As JSON. */
@@ -25,7 +25,7 @@ let now: number;
 
 beforeEach(async () => {
   api = await startApiServer();
-  folder = mkdtempSync(join(tmpdir(), "weave-controller-"));
+  directory = mkdtempSync(join(tmpdir(), "weave-controller-"));
   api.store.create("/api/v1/namespaces/weave/configmaps", { metadata: { name: "weave-mesh" } });
   server = new ApiServer({ url: api.url, authority: undefined, token: () => undefined });
   api.store.create("/apis/coordination.k8s.io/v1/namespaces/weave/leases", { metadata: { name: "weave-controller" } });
@@ -33,8 +33,8 @@ beforeEach(async () => {
   now = 0;
   controller = new ClusterController({
     server,
-    secret: () => readSecret(join(folder, "secret")),
-    router: new WeaveClient({ socket: join(folder, "no-router") }),
+    secret: () => readSecret(join(directory, "secret")),
+    router: new WeaveClient({ socket: join(directory, "no-router") }),
     namespace: "weave",
     reclaimAfterMs: 0,
     now: () => now,
@@ -46,12 +46,12 @@ afterEach(async () => {
   controller.end();
   await running;
   await api.close();
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 function storeSecret(text: string) {
-  writeFileSync(join(folder, "secret"), text);
-  return readSecret(join(folder, "secret"));
+  writeFileSync(join(directory, "secret"), text);
+  return readSecret(join(directory, "secret"));
 }
 
 const reported = (text: string, times = 1) =>
@@ -76,7 +76,7 @@ test("while the Secret is lost or another one, routers keep their mesh and the l
   const { recoveryKey, forRouters } = storeSecret("x".repeat(32));
   const annotations = { "weave/mesh-id": meshIdOf(recoveryKey) };
   api.store.create("/api/v1/nodes", { metadata: { name: "a", annotations } });
-  rmSync(join(folder, "secret"));
+  rmSync(join(directory, "secret"));
   running = controller.run();
   await reported("Restore the Secret");
   storeSecret("y".repeat(32));

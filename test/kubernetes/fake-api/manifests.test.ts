@@ -77,7 +77,7 @@ test("no container has a variable from a ConfigMap, for which kubelet needs the 
 
 test("the agent's token allows what the agent asks for, and no more", { timeout: 30_000 }, async () => {
   const server = await startApiServer();
-  const folder = mkdtempSync(join(tmpdir(), "weave-manifests-"));
+  const directory = mkdtempSync(join(tmpdir(), "weave-manifests-"));
   const ending = new AbortController();
   try {
     const ready = { metadata: { name: "n1" }, status: { conditions: [{ type: "Ready", status: "True" }] } };
@@ -92,8 +92,8 @@ test("the agent's token allows what the agent asks for, and no more", { timeout:
       server: new ApiServer({ url: server.url, authority: undefined, token: () => undefined }),
       router,
       node: "n1",
-      folders: { binDir: join(folder, "bin"), confDir: join(folder, "net.d") },
-      stateDirectory: folder,
+      directories: { binDir: join(directory, "bin"), confDir: join(directory, "net.d") },
+      stateDirectory: directory,
       say: () => {},
     };
     await startAgent(options, ending.signal);
@@ -102,6 +102,6 @@ test("the agent's token allows what the agent asks for, and no more", { timeout:
   } finally {
     ending.abort();
     await server.close();
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 });

@@ -42,18 +42,18 @@ export async function checkValues(manifest: Manifest): Promise<void> {
 
 /** The compiler's errors; empty if Kubernetes knows all their fields. */
 export async function unknownFields(manifests: readonly Manifest[]): Promise<string> {
-  const folder = mkdtempSync(fileURLToPath(new URL("../../../build/manifests-", import.meta.url)));
+  const directory = mkdtempSync(fileURLToPath(new URL("../../../build/manifests-", import.meta.url)));
   const lines = manifests.flatMap((manifest, at) => [
     `import type { I${manifest.kind} as Kind${at} } from "kubernetes-models/${manifest.apiVersion}/${manifest.kind}";`,
     `export const object${at}: Kind${at} = ${JSON.stringify(manifest)};`,
   ]);
   try {
-    writeFileSync(join(folder, "manifests.ts"), lines.join("\n"));
+    writeFileSync(join(directory, "manifests.ts"), lines.join("\n"));
     const configuration = { extends: "../../tsconfig.base.json", include: ["manifests.ts"] };
-    writeFileSync(join(folder, "tsconfig.json"), JSON.stringify(configuration));
-    const { stdout } = await run(tsc, ["-p", folder], { acceptStatus: [0, 1, 2], timeoutMs: 60_000 });
+    writeFileSync(join(directory, "tsconfig.json"), JSON.stringify(configuration));
+    const { stdout } = await run(tsc, ["-p", directory], { acceptStatus: [0, 1, 2], timeoutMs: 60_000 });
     return stdout;
   } finally {
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   }
 }

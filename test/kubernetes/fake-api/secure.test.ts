@@ -13,11 +13,11 @@ let authority: string;
 const tokens: (string | undefined)[] = [];
 
 beforeAll(async () => {
-  const folder = mkdtempSync(join(tmpdir(), "weave-secure-"));
-  const { key, cert } = await makeCertificate(folder, "127.0.0.1");
+  const directory = mkdtempSync(join(tmpdir(), "weave-secure-"));
+  const { key, cert } = await makeCertificate(directory, "127.0.0.1");
   authority = readFileSync(cert, "utf8");
   server = await startApiServer({ identity: { key: readFileSync(key, "utf8"), cert: authority } });
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
   server.onRequest((_, authorization) => tokens.push(authorization));
   server.store.create("/api/v1/nodes", { metadata: { name: "n1" } });
 });

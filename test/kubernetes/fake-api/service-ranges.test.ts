@@ -17,13 +17,13 @@ import { startApiServer, type TestApiServer } from "./api-server.ts";
 import { Refusal } from "./store.ts";
 
 let server: TestApiServer;
-let folder: string;
+let directory: string;
 let parts: Parts;
 let ipam: { range: string | null; meshId: string | null };
 let now: number;
 let network: NodeNetwork;
 
-const file = () => join(folder, "10-weave.conflist");
+const file = () => join(directory, "10-weave.conflist");
 const plugin = () => JSON.parse(readFileSync(file(), "utf8")).plugins[0];
 const addRange = (name: string, ...cidrs: string[]) =>
   server.store.create("/apis/networking.k8s.io/v1/servicecidrs", { metadata: { name }, spec: { cidrs } });
@@ -34,7 +34,7 @@ const refuseWith = (status: number) =>
 
 beforeEach(async () => {
   server = await startApiServer();
-  folder = mkdtempSync(join(tmpdir(), "weave-family-"));
+  directory = mkdtempSync(join(tmpdir(), "weave-family-"));
   ipam = { range: null, meshId: null };
   now = 0;
   const router = { key: "a".repeat(64), excluded: null, configuredRange: "10.32.0.0/12" };
@@ -43,16 +43,16 @@ beforeEach(async () => {
     router: { call: async () => ({ addresses: [], ready: true, checks: [], router, ipam }) } as unknown as WeaveClient,
     node: "n1",
     nodes: new Nodes(),
-    stateDirectory: folder,
+    stateDirectory: directory,
     now: () => now,
     say: () => {},
   };
-  network = new NodeNetwork(parts, { binDir: folder, confDir: folder });
+  network = new NodeNetwork(parts, { binDir: directory, confDir: directory });
 });
 
 afterEach(async () => {
   await server.close();
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 test.each([

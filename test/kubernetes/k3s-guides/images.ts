@@ -9,7 +9,7 @@ import { archiveLayers, packLayer } from "../../lab/support/runtimes/image-archi
 import { makeBusyboxImage } from "../../lab/support/runtimes/podman-host.ts";
 import { goProgram, longBuild, programImage, root, standardPath, weaveImage } from "../real-cluster/images.ts";
 
-export const k3sFolder = join(root, "build/k3s");
+export const k3sDirectory = join(root, "build/k3s");
 
 /** k3s's Helm controller calls it with `install ARGUMENTS...` or `delete`. */
 const helmJob = `export HOME=/home/klipper-helm
@@ -29,28 +29,28 @@ const copyIptables = `program=$(readlink -f /usr/sbin/iptables-nft); cp "$progra
 extensions=$(ls /usr/lib/*/xtables/lib*t_[DM][NA][AS]*.so /usr/lib/*/xtables/libxt_NAT.so /usr/lib/*/xtables/libxt_tcp.so 2>/dev/null || true)
 { ldd "$program" | grep -o '/[^ ]*'; echo "$extensions"; echo /etc/protocols; } | xargs cp --dereference --parents -t .`;
 
-/** Writes docker archives into `folder`, and returns their paths. `folder/root` then has busybox. */
-export async function k3sImages(folder: string): Promise<readonly string[]> {
-  await makeBusyboxImage(folder);
-  const names = (await readFile(join(k3sFolder, "images"), "utf8")).trim().split("\n");
+/** Writes docker archives into `directory`, and returns their paths. `directory/root` then has busybox. */
+export async function k3sImages(directory: string): Promise<readonly string[]> {
+  await makeBusyboxImage(directory);
+  const names = (await readFile(join(k3sDirectory, "images"), "utf8")).trim().split("\n");
   const named = (part: string) => `docker.io/${names.find((name) => name.includes(part))}`;
   const pause = { [named("pause")]: { Entrypoint: ["/bin/sleep", "infinity"] } };
   const busybox = { "docker.io/library/busybox:1.37": { Cmd: ["sh"] } };
-  const layer = await packLayer(join(folder, "root"), join(folder, "root.tar"));
+  const layer = await packLayer(join(directory, "root"), join(directory, "root.tar"));
   return [
-    await archiveLayers(join(folder, "pause.tar"), [layer], standardPath, { ...pause, ...busybox }),
-    await programImage(folder, named("coredns"), join(root, "build/kubernetes/coredns/bin/coredns")),
-    await programImage(folder, named("metrics-server"), await goProgram("metrics-server")),
-    await scriptImage(folder, named("klipper-helm"), helmJob, `cp "${root}/build/kubernetes-clients/helm" bin/`),
-    await scriptImage(folder, named("klipper-lb"), loadBalancer, copyIptables),
-    await weaveImage(folder),
+    await archiveLayers(join(directory, "pause.tar"), [layer], standardPath, { ...pause, ...busybox }),
+    await programImage(directory, named("coredns"), join(root, "build/kubernetes/coredns/bin/coredns")),
+    await programImage(directory, named("metrics-server"), await goProgram("metrics-server")),
+    await scriptImage(directory, named("klipper-helm"), helmJob, `cp "${root}/build/kubernetes-clients/helm" bin/`),
+    await scriptImage(directory, named("klipper-lb"), loadBalancer, copyIptables),
+    await weaveImage(directory),
   ];
 }
 
 /** An image with busybox that runs `entry`. The script `fill` runs in its root folder, and adds programs. */
-async function scriptImage(folder: string, image: string, entry: string, fill: string): Promise<string> {
-  const tree = join(folder, image.replaceAll(/\W/g, "-"));
-  await run("sh", ["-euc", `cp -a "$1/root" "$2"; cd "$2"; ${fill}`, "sh", folder, tree], longBuild);
+async function scriptImage(directory: string, image: string, entry: string, fill: string): Promise<string> {
+  const tree = join(directory, image.replaceAll(/\W/g, "-"));
+  await run("sh", ["-euc", `cp -a "$1/root" "$2"; cd "$2"; ${fill}`, "sh", directory, tree], longBuild);
   const command = { Entrypoint: ["/bin/sh", "-euc", entry, "entry"] };
   // The Helm job must not run as root.
   const user = image.includes("helm") ? { User: "1000" } : {};

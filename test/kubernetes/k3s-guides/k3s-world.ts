@@ -7,7 +7,7 @@ import { repository } from "../../package/first-day/internet.ts";
 import { Reader, type Step, stepsOf } from "../../package/first-day/reader.ts";
 import { World } from "../../package/first-day/world.ts";
 import { longBuild } from "../real-cluster/images.ts";
-import { k3sFolder, k3sImages } from "./images.ts";
+import { k3sDirectory, k3sImages } from "./images.ts";
 
 export const minute = 60_000;
 export const serverAddress = "203.0.113.10";
@@ -23,13 +23,13 @@ export class K3sWorld {
   /** `moreImages` makes further docker archives in a folder whose `root` has busybox. Call `end` also if this fails. */
   async build(
     computers: readonly string[],
-    moreImages?: (folder: string) => Promise<readonly string[]>,
+    moreImages?: (directory: string) => Promise<readonly string[]>,
   ): Promise<void> {
     await mkdir(this.world.packages, { recursive: true });
     const work = await mkdtemp(join(this.world.packages, "images-"));
     const images = [...(await k3sImages(work)), ...((await moreImages?.(work)) ?? [])];
-    const folders = [join(this.world.packages, "k3s"), k3sFolder, import.meta.dirname];
-    await run("sh", ["-euc", fillDownload, "sh", ...folders, ...images], longBuild);
+    const directories = [join(this.world.packages, "k3s"), k3sDirectory, import.meta.dirname];
+    await run("sh", ["-euc", fillDownload, "sh", ...directories, ...images], longBuild);
     await rm(work, { recursive: true });
     await this.world.build(computers);
   }
@@ -69,21 +69,21 @@ export class K3sWorld {
   }
 
   /** Copies each machine's journal and the logs of its pods into a folder, and removes the machines. */
-  async end(folder: string): Promise<void> {
+  async end(directory: string): Promise<void> {
     try {
-      await this.#keepLogs(folder);
+      await this.#keepLogs(directory);
     } finally {
       await this.world.end();
     }
   }
 
-  async #keepLogs(folder: string): Promise<void> {
-    await mkdir(folder, { recursive: true });
+  async #keepLogs(directory: string): Promise<void> {
+    await mkdir(directory, { recursive: true });
     const pods = "tail -n 300 /var/log/weave/router.log /var/log/pods/{weave,kube-system}_*/*/*.log";
     for (const computer of this.world.computers) {
       const read = async () => (await computer.type(`journalctl --no-pager --lines=3000; ${pods}`)).stdout;
       // A test may have failed while the machine was off.
-      await writeFile(join(folder, `${computer.name}.log`), await read().catch(String));
+      await writeFile(join(directory, `${computer.name}.log`), await read().catch(String));
     }
   }
 }

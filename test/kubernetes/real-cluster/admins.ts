@@ -12,7 +12,15 @@ import { root } from "./images.ts";
 const longWait = { timeout: 240_000, interval: 2_000 };
 const limit = { timeout: 900_000 };
 
-export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, controllerLog, statusOf }: Cluster): void {
+export function adminTests({
+  lab,
+  kubectl,
+  directory,
+  kubeconfig,
+  routerPodOf,
+  controllerLog,
+  statusOf,
+}: Cluster): void {
   const inPod = (pod: string, ...words: string[]) => kubectl("--namespace=weave", "exec", pod, "--", ...words);
   const onController = (...words: string[]) => inPod("deployment/weave-controller", "weave", ...words);
   const members = async () =>
@@ -43,7 +51,7 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
   });
 
   test("the Secret makes a host outside an admin", limit, async () => {
-    const file = join(folder(), "phrase");
+    const file = join(directory(), "phrase");
     await writeFile(file, secretText);
     await lab.ok(outside, "weave", "admin", "add", `--phrase-file=${file}`);
     await lab.ok(outside, "weave", "policy", "rm", "closed");
@@ -66,7 +74,7 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
         await inPod(await routerPodOf(node), "weave", "admin", "trust", fingerprint);
       await lab.ok(outside, "weave", "admin", "trust", fingerprint);
       const phrase = await inPod(await routerPodOf(router.name), "cat", "/var/lib/weave/recovery-phrase");
-      await writeFile(join(folder(), "phrase"), phrase);
+      await writeFile(join(directory(), "phrase"), phrase);
       await kubectl("--namespace=weave", "delete", "secret", "weave-admin");
       await createSecret(phrase);
       await expect.poll(controllerLog, longWait).toContain("all-nodes-admitted");
@@ -82,7 +90,7 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
       const { members: all } = await lab.json<MembersView>(outside, "host", "ls");
       const dismissals = all.flatMap(({ key, state, cluster }) => (state === "admin" && cluster ? key : []));
       // The nodes' routers are gone, while their datapath processes may still run. They learn of the dismissals later.
-      const words = ["admin", "rm", `--phrase-file=${join(folder(), "phrase")}`, "--timeout=0", ...dismissals];
+      const words = ["admin", "rm", `--phrase-file=${join(directory(), "phrase")}`, "--timeout=0", ...dismissals];
       const { status, stdout, stderr } = await lab.exec(outside, "weave", ...words);
       expect(stdout, stderr).toContain("this host is an admin");
       expect(status === 0 || stderr.includes("NOT_ENFORCED"), stderr).toBe(true);
@@ -93,7 +101,7 @@ export function adminTests({ lab, kubectl, folder, kubeconfig, routerPodOf, cont
         .replace("oci://CHART", join(root, "deploy/helm/weave"));
       const environment = [
         `KUBECONFIG=${kubeconfig()}`,
-        `HOME=${folder()}`,
+        `HOME=${directory()}`,
         `PATH=${join(root, "build/kubernetes-clients")}:/usr/bin:/bin`,
       ];
       await lab.ok(outside, "env", ...environment, "sh", "-c", `${script} --set controller.reclaimAfter=5s`);

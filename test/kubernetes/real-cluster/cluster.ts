@@ -57,7 +57,7 @@ export interface ClusterOptions {
   /** The families of nodes and Services. Default: "dual", with IPv4 as the primary family. */
   readonly families?: Families;
   /** Makes docker archives in the cluster's folder. Each node has them, beside busybox and weave. */
-  readonly images?: (folder: string) => Promise<readonly string[]>;
+  readonly images?: (directory: string) => Promise<readonly string[]>;
   /** Fields of a KubeletConfiguration, such as `maxPods`. */
   readonly kubelet?: object;
   /** Instead of runc. It needs less processor time for each `exec`. */
@@ -69,7 +69,7 @@ export interface ClusterOptions {
 export interface Cluster {
   readonly lab: MeshLab;
   /** Has the logs of the cluster's programs, and is removed with the cluster. */
-  readonly folder: () => string;
+  readonly directory: () => string;
   /** The file. Its server is reachable from the lab's hosts. */
   readonly kubeconfig: () => string;
   /** A host's address on the lab's underlay, in the primary family. */
@@ -102,7 +102,7 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
   const words = families === "ipv6" ? ["--underlay=ipv6"] : (layout?.words ?? []);
   const lab = meshLab({ hosts: nodes.length + 1, containers: 0, words }, hooks);
   const running = new Map<string, Node>();
-  let folder: string;
+  let directory: string;
   let controlPlane: ControlPlane;
   const addressOf = (host: string) => lab.view().hosts.find(({ name }) => name === host)?.address ?? "";
   const addressesOf = (host: string) => {
@@ -119,23 +119,27 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
   };
 
   hooks.beforeAll(async () => {
-    folder = await mkdtemp(join(tmpdir(), "weave-cluster-"));
+    directory = await mkdtemp(join(tmpdir(), "weave-cluster-"));
     const programs = join(root, "build/kubernetes");
     await run("sh", [join(root, "deploy/helm/clients.sh")], longBuild);
-    await makeBusyboxImage(folder);
-    const images = [join(folder, "busybox.tar"), await weaveImage(folder), ...((await options.images?.(folder)) ?? [])];
+    await makeBusyboxImage(directory);
+    const images = [
+      join(directory, "busybox.tar"),
+      await weaveImage(directory),
+      ...((await options.images?.(directory)) ?? []),
+    ];
     // End the lab's own mesh: from here on the pods run weave.
     for (const host of [...nodes, outside]) await lab.ok(host, "weave", "reset", "--force");
     await layout?.connect(lab);
     controlPlane = await startControlPlane(lab, outside, {
-      folder,
+      directory,
       programs,
       flags,
       addresses: addressesOf(outside),
       verifiesKubelets: "serverTLSBootstrap" in (options.kubelet ?? {}),
     });
     const common = {
-      folder,
+      directory,
       programs,
       flags,
       images,
@@ -147,13 +151,13 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
       hosts.map(async (host) => {
         const addresses = layout ? [layout.nodes[host] ?? ""] : addressesOf(host);
         const proxy = { mode: host === "h1" ? "iptables" : "nftables", ...options.proxy };
-        await mkdir(join(folder, host));
+        await mkdir(join(directory, host));
         running.set(host, await startNode(lab, host, { ...common, addresses, proxy, configureNetwork }));
       }),
     );
     const areThere = async () => (await conditionOf("Ready")).length === hosts.length;
     await until(areThere, { what: "the nodes", timeoutMs: 180_000, everyMs: 1_000 }).catch(async (cause: unknown) => {
-      const files = hosts.map((host) => join(folder, host, "kubelet.log"));
+      const files = hosts.map((host) => join(directory, host, "kubelet.log"));
       const script = 'for file; do echo "$file"; grep -av "from lister\\|Skipping pod\\|CSINode" "$file" | tail; done';
       const logs = await run("sh", ["-c", script, "sh", ...files]);
       throw new Error(`not all kubelets registered their Nodes:\n${logs.stdout}`, { cause });
@@ -165,12 +169,12 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
   hooks.afterAll(async () => {
     await Promise.allSettled([...running.values()].map((one) => one.end()));
     await lab.lab("down");
-    await rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
+    await rm(directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
   }, endMsMax);
 
   const command = (words: readonly string[]) => {
     const program = join(root, "build/kubernetes-clients/kubectl");
-    return [program, `--kubeconfig=${controlPlane.kubeconfig}`, `--cache-dir=${join(folder, "kubectl")}`, ...words];
+    return [program, `--kubeconfig=${controlPlane.kubeconfig}`, `--cache-dir=${join(directory, "kubectl")}`, ...words];
   };
   const startKubectl = (...words: string[]) => lab.start(outside, ...command(words));
   /** Without the lab's time limit for commands: `kubectl wait` and `rollout status` have their own. */
@@ -191,13 +195,13 @@ export function cluster(options: ClusterOptions = {}, hooks: Hooks = { beforeAll
   };
   return {
     lab,
-    folder: () => folder,
+    directory: () => directory,
     kubeconfig: () => controlPlane.kubeconfig,
     addressOf,
     kubectl,
     startKubectl,
     async apply(items) {
-      const file = join(folder, `objects-${randomUUID()}.json`);
+      const file = join(directory, `objects-${randomUUID()}.json`);
       await writeFile(file, JSON.stringify({ apiVersion: "v1", kind: "List", items }));
       // The first one makes the API server compute its schemas, which can take a busy machine more than kubectl's 32 seconds.
       await kubectl("apply", `--filename=${file}`, "--request-timeout=300s");

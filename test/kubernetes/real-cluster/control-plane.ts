@@ -22,7 +22,7 @@ export interface ControlPlane {
 }
 
 export interface ControlPlaneOptions {
-  readonly folder: string;
+  readonly directory: string;
   readonly programs: string;
   readonly flags: Flags;
   /** The host's, one of each IP family of the cluster, the primary family first. */
@@ -34,11 +34,11 @@ export interface ControlPlaneOptions {
 export async function startControlPlane(
   lab: MeshLab,
   host: string,
-  { folder, programs, addresses, flags: further, verifiesKubelets }: ControlPlaneOptions,
+  { directory, programs, addresses, flags: further, verifiesKubelets }: ControlPlaneOptions,
 ): Promise<ControlPlane> {
   const [address = ""] = addresses;
   const server = `https://${isIPv6(address) ? `[${address}]` : address}:${port}`;
-  const own = join(folder, "control-plane");
+  const own = join(directory, "control-plane");
   await mkdir(own);
   const { key, cert } = await makeCertificate(own, address, "10.96.0.1", "10.43.0.1", "fd96::1");
   const tokens = join(own, "tokens.csv");

@@ -10,13 +10,13 @@ const lab = containerLab({ hosts: 1, ipv6: true, containers: 0 });
 test("critest's networking tests pass, and their pods leave nothing behind", async () => {
   const critest = await goProgram("critest.test");
   await lab.makeImage();
-  await startContainerd(lab, "h1", lab.folder);
+  await startContainerd(lab, "h1", lab.directory);
   const images = await lab.file(
     "images.yaml",
     `defaultTestContainerImage: ${busyboxImage}\nwebServerTestImage: ${webImage}\n`,
   );
   const flags = [
-    `-runtime-endpoint=unix://${lab.folder}/h1/containerd.sock`,
+    `-runtime-endpoint=unix://${lab.directory}/h1/containerd.sock`,
     `-test-images-file=${images}`,
     "-ginkgo.focus=Networking",
     "-ginkgo.no-color",

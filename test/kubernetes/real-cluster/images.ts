@@ -34,7 +34,7 @@ export async function cachedLayer(
 }
 
 /** The image that the manifests name: Debian and Node as `rootfs.sh` writes them, under the product as it is now. */
-export async function weaveImage(folder: string): Promise<string> {
+export async function weaveImage(directory: string): Promise<string> {
   const script = join(root, "deploy/image/rootfs.sh");
   const inputs = [script, join(root, "deploy/image/packages"), join(root, "deploy/debian/build.sh")];
   const recipe = [process.version, ...(await Promise.all(inputs.map((file) => readFile(file))))].join();
@@ -44,7 +44,7 @@ export async function weaveImage(folder: string): Promise<string> {
     for (const name of await readdir(place))
       if (name !== "node_modules") await rm(join(place, name), { recursive: true });
   });
-  const tree = join(folder, "weave");
+  const tree = join(directory, "weave");
   const place = join(tree, "usr/libexec/weave");
   await mkdir(place, { recursive: true });
   const architecture = process.arch === "x64" ? "amd64" : process.arch;
@@ -56,10 +56,10 @@ export async function weaveImage(folder: string): Promise<string> {
   });
 }
 
-/** An image with busybox, and static programs in `/`. It runs the first one. `folder` is the cluster's. */
-export async function programImage(folder: string, image: string, ...programs: string[]): Promise<string> {
-  const tree = join(folder, image.replaceAll(/\W/g, "-"));
-  await cp(join(folder, "root"), tree, { recursive: true, verbatimSymlinks: true });
+/** An image with busybox, and static programs in `/`. It runs the first one. `directory` is the cluster's. */
+export async function programImage(directory: string, image: string, ...programs: string[]): Promise<string> {
+  const tree = join(directory, image.replaceAll(/\W/g, "-"));
+  await cp(join(directory, "root"), tree, { recursive: true, verbatimSymlinks: true });
   for (const program of programs) await cp(program, join(tree, basename(program)), { dereference: true });
   return await archiveLayers(`${tree}.tar`, [await packLayer(tree, `${tree}-layer.tar`)], standardPath, {
     [image]: { Entrypoint: [`/${basename(programs[0] ?? "")}`] },

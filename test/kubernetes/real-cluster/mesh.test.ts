@@ -32,11 +32,11 @@ const homeRouter = "192.168.1.1";
 /** Only the office's NAT leads there. */
 const internet = "203.0.113.7";
 
-const dockerFolder = await mkdtemp(join(tmpdir(), "weave-journey-"));
+const dockerDirectory = await mkdtemp(join(tmpdir(), "weave-journey-"));
 // Before the cluster's hooks, so that it runs after them.
 afterAll(async () => {
-  await endContainers(dockerFolder);
-  await rm(dockerFolder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
+  await endContainers(dockerDirectory);
+  await rm(dockerDirectory, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
 });
 
 const shop = cluster({
@@ -53,7 +53,9 @@ const shop = cluster({
       await ipBatch([`address add ${internet}/32 dev lo`], `${netnsOf(lab, office)}n1`);
     },
   },
-  images: async (folder) => [await programImage(folder, dnsImage, join(root, "build/kubernetes/coredns/bin/coredns"))],
+  images: async (directory) => [
+    await programImage(directory, dnsImage, join(root, "build/kubernetes/coredns/bin/coredns")),
+  ],
   proxy: { clusterCIDR: "10.32.0.0/13" },
   // With this period a kubelet forgets an unused ConfigMap after one minute instead of five.
   kubelet: { clusterDNS: [dnsAddress], clusterDomain: "cluster.local", resolvConf: "", syncFrequency: "10s" },
@@ -113,11 +115,11 @@ async function startPod(name: string, node: string, route?: string): Promise<voi
   await apply([podObject(name, node, route), service("", {}), service("-headless", { clusterIP: "None" })]);
   await kubectl("wait", "--namespace=prod", `pod/${name}`, "--for=condition=Ready", "--timeout=240s");
   const id = (await field(`pod/${name}`, ".status.containerStatuses[0].containerID")).replace("containerd://", "");
-  const ctr = ["ctr", `--address=${join(shop.folder(), node, "containerd.sock")}`, "--namespace=k8s.io"];
+  const ctr = ["ctr", `--address=${join(shop.directory(), node, "containerd.sock")}`, "--namespace=k8s.io"];
   doors.set(name, [node, ...ctr, "tasks", "exec", "--exec-id=EXEC-ID", id]);
 }
 
-const composeFile = join(dockerFolder, "store/compose.yaml");
+const composeFile = join(dockerDirectory, "store/compose.yaml");
 
 async function composeUp(...services: string[]): Promise<void> {
   // Debian 12 has no `docker compose`.
@@ -146,8 +148,8 @@ test("a host behind a NAT founds a mesh, and runs a Compose project", long, asyn
   const services = Object.fromEntries(["db", "web", "batch", "late"].map((name) => [name, service(name)]));
   await mkdir(join(composeFile, ".."));
   await writeFile(composeFile, JSON.stringify({ services, networks: { default: { name: "weave", external: true } } }));
-  await startDocker(lab, office, dockerFolder);
-  await sh(office, `docker load --quiet --input ${shop.folder()}/busybox.tar; weave launch`);
+  await startDocker(lab, office, dockerDirectory);
+  await sh(office, `docker load --quiet --input ${shop.directory()}/busybox.tar; weave launch`);
   await composeUp("db", "web", "batch");
   await reaches("web", "db", "db");
 });
@@ -157,7 +159,7 @@ test("the cluster joins it with a token", long, async () => {
   await kubectl("label", "node", home, "node-restriction.kubernetes.io/weave-controller-");
   const printed = (invitation.match(/^ +(kubectl|helm) .*/gm) ?? []).join("\n");
   const values = `--set sites.${server}=${publicAddress} --set services.offer=true`;
-  const environment = `PATH=${root}/build/kubernetes-clients:$PATH KUBECONFIG=${shop.kubeconfig()} HOME=${shop.folder()}`;
+  const environment = `PATH=${root}/build/kubernetes-clients:$PATH KUBECONFIG=${shop.kubeconfig()} HOME=${shop.directory()}`;
   await sh(server, `export ${environment}\n${printed.replace("oci://CHART", `${root}/deploy/helm/weave`)} ${values}`);
   await eventually(async () => {
     expect(await shop.conditionOf("NetworkUnavailable")).toEqual(["False", "False"]);
@@ -180,7 +182,7 @@ test("a pod uses the Compose database by name, under a policy that admits only i
   const refused = ["ledger", "cloud", "poser", "web"];
   for (const client of ["api", ...refused]) await reaches(client, "db.weave.internal", "db");
 
-  const file = join(dockerFolder, "db.json");
+  const file = join(dockerDirectory, "db.json");
   const api = peer("prod", { "weave.cluster": "shop", app: "api" });
   await writeFile(file, JSON.stringify(policyObject("store", "db", { "com.docker.compose.service": "db" }, api)));
   await sh(office, `weave apply -f ${file}`);

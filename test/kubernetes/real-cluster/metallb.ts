@@ -59,7 +59,7 @@ interface Workload extends Manifest {
 }
 
 /** Upstream's manifests, after the images that they name are on the nodes. */
-async function prepareMetalLb({ folder, node }: Cluster): Promise<readonly Manifest[]> {
+async function prepareMetalLb({ directory, node }: Cluster): Promise<readonly Manifest[]> {
   const programs = { controller: await goProgram("metallb-controller"), speaker: await goProgram("metallb-speaker") };
   const [module = ""] = (await readFile(`${programs.speaker}.source`, "utf8")).split(" ");
   const source = JSON.parse((await run("go", ["mod", "download", "-json", module], longBuild)).stdout).Dir;
@@ -73,7 +73,7 @@ async function prepareMetalLb({ folder, node }: Cluster): Promise<readonly Manif
     if (name === "speaker") spec.nodeSelector = { [speakerLabel]: "yes" };
     // The API server of this cluster is outside the mesh and cannot call a pod.
     else container.args.push("--webhook-mode=disabled");
-    const image = await programImage(folder(), container.image, program);
+    const image = await programImage(directory(), container.image, program);
     await Promise.all(nodes.map((host) => node(host).importImage(image)));
   }
   return manifests.filter(({ kind }) => kind !== "ValidatingWebhookConfiguration");

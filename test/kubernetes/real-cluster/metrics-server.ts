@@ -5,9 +5,9 @@ import { run } from "../../../host/run.ts";
 import type { Cluster } from "./cluster.ts";
 import { goProgram, longBuild, programImage } from "./images.ts";
 
-export async function metricsServerImage(folder: string): Promise<string> {
+export async function metricsServerImage(directory: string): Promise<string> {
   const image = "gcr.io/k8s-staging-metrics-server/metrics-server:master";
-  return await programImage(folder, image, await goProgram("metrics-server"));
+  return await programImage(directory, image, await goProgram("metrics-server"));
 }
 
 export async function installMetricsServer({ kubectl }: Cluster): Promise<void> {

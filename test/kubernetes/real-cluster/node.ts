@@ -13,7 +13,7 @@ import { type Daemon, type Flags, startDaemon } from "./daemon.ts";
 import { cutPower, restorePower } from "./power.ts";
 
 export interface NodeOptions {
-  readonly folder: string;
+  readonly directory: string;
   readonly programs: string;
   readonly flags: Flags;
   readonly kubeconfig: string;
@@ -80,7 +80,7 @@ export async function startNode(lab: MeshLab, host: string, options: NodeOptions
 
 async function boot(lab: MeshLab, host: string, options: NodeOptions): Promise<Omit<Node, "reboot">> {
   const { programs, kubeconfig, images } = options;
-  const own = join(options.folder, host);
+  const own = join(options.directory, host);
   for (const [file, value] of Object.entries(kernelSettings)) {
     await mkdir(join(own, "sys", file, ".."), { recursive: true });
     await writeFile(join(own, "sys", file), `${value}\n`);

@@ -25,7 +25,7 @@ const [apiServerFlags = "", kubeletFlags = "", helmLine = ""] = blocksOf(guide).
 const across = cluster({
   families: "ipv4",
   layout: sites,
-  images: async (folder) => [await metricsServerImage(folder)],
+  images: async (directory) => [await metricsServerImage(directory)],
   kubelet: { serverTLSBootstrap: true },
   proxy: {
     clusterCIDR: /`clusterCIDR: (\S+)`/.exec(guide)?.[1],
@@ -158,9 +158,9 @@ test("the controller's token changes no more than its part", async () => {
 });
 
 test("the API server calls a webhook behind a NAT", { timeout: 600_000 }, async () => {
-  await apply(await webhookObjects(across.folder(), "h2"));
+  await apply(await webhookObjects(across.directory(), "h2"));
   const metadata = { generateName: "any-", labels: { refused: "" } };
-  const file = join(across.folder(), "refused.json");
+  const file = join(across.directory(), "refused.json");
   await writeFile(file, JSON.stringify({ apiVersion: "v1", kind: "ConfigMap", metadata }));
   // Only the webhook's own answer names its node. An API server that cannot reach the webhook refuses with another text.
   await eventually(() => expect(kubectl("create", `--filename=${file}`)).rejects.toThrow("refused on h2"));
@@ -241,7 +241,7 @@ test("a rolling update of the routers keeps no pods away", { timeout: 600_000 },
   expect(await conditions()).toEqual(before);
 });
 
-const wipeH2 = () => rm(join(across.folder(), "h2/upper/var/lib/weave"), { recursive: true });
+const wipeH2 = () => rm(join(across.directory(), "h2/upper/var/lib/weave"), { recursive: true });
 
 test("all works again on a Node that is created again, and on one with a new key", { timeout: 1_200_000 }, async () => {
   const former = await internalIpOf("h2");

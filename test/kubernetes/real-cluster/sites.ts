@@ -61,7 +61,7 @@ export const sites: Layout = {
 
 /** Installs the chart with these `--set` values and the controller on the server. Returns when all nodes take pods. */
 export async function installAcrossSites(across: Cluster, ...values: string[]): Promise<void> {
-  const file = join(across.folder(), "weave.yaml");
+  const file = join(across.directory(), "weave.yaml");
   const helm = [join(root, "build/kubernetes-clients/helm"), "template", "weave", join(root, "deploy/helm/weave")];
   const flags = [...values, `controller.nodeSelector.kubernetes\\.io/hostname=${outside}`].map((one) => `--set=${one}`);
   await writeFile(file, await across.lab.ok(outside, ...helm, "--namespace=weave", ...flags));

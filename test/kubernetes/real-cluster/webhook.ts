@@ -10,8 +10,8 @@ const program = `require("https").createServer({ key: process.env.KEY, cert: pro
   response.end(JSON.stringify({ apiVersion, kind, response: { uid, allowed: false, status } }));
 }).listen(443)`;
 
-export async function webhookObjects(folder: string, nodeName: string): Promise<readonly object[]> {
-  const [keyFile, certFile] = [join(folder, "webhook.key"), join(folder, "webhook.cert")];
+export async function webhookObjects(directory: string, nodeName: string): Promise<readonly object[]> {
+  const [keyFile, certFile] = [join(directory, "webhook.key"), join(directory, "webhook.cert")];
   const kind = ["-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "1"];
   const subject = ["-subj", "/CN=webhook", "-addext", "subjectAltName=DNS:webhook.default.svc"];
   await run("openssl", ["req", ...kind, ...subject, "-keyout", keyFile, "-out", certFile]);

@@ -17,20 +17,20 @@ const definition = "config/crd/experimental/policy.networking.k8s.io_clusternetw
 const noSctp = "needs SCTP in the kernel";
 
 /** The folder of the module from which the suite was built. */
-async function moduleFolder(): Promise<string> {
+async function moduleDirectory(): Promise<string> {
   const [module = ""] = (await readFile(`${await goProgram(program)}.source`, "utf8")).split(" ");
   return JSON.parse((await run("go", ["mod", "download", "-json", module], longBuild)).stdout).Dir;
 }
 
 /** The images that the suite's pods name. All are agnhost. */
 export async function clusterPolicyImages(): Promise<string[]> {
-  const manifests = await readFile(join(await moduleFolder(), "conformance/base/manifests.yaml"), "utf8");
+  const manifests = await readFile(join(await moduleDirectory(), "conformance/base/manifests.yaml"), "utf8");
   return [...new Set(manifests.match(/(?<=image: )\S+/g))];
 }
 
 /** Installs the CRD under the running agents, runs the tests that `./test/run --focus` chooses, and records their results. */
 export async function clusterPolicyTests(running: Cluster): Promise<void> {
-  const module = await moduleFolder();
+  const module = await moduleDirectory();
   const chosen = (await testsIn(module)).filter(({ name }) => isInFocus(`${suite} ${name}`));
   if (chosen.length === 0) return record(suite, []);
   await running.kubectl("apply", "--server-side", `--filename=${join(module, definition)}`);
@@ -60,13 +60,13 @@ export async function clusterPolicyTests(running: Cluster): Promise<void> {
 type Test = Pick<Result, "group" | "name">;
 
 async function testsIn(module: string): Promise<Test[]> {
-  const folder = join(module, "conformance/tests");
+  const directory = join(module, "conformance/tests");
   const tests: Test[] = [];
-  for (const file of await readdir(folder)) {
-    const names = (await readFile(join(folder, file), "utf8")).match(/(?<=ShortName: +")\w+/g) ?? [];
+  for (const file of await readdir(directory)) {
+    const names = (await readFile(join(directory, file), "utf8")).match(/(?<=ShortName: +")\w+/g) ?? [];
     tests.push(...names.map((name) => ({ group: file.includes("experimental") ? "experimental" : "standard", name })));
   }
-  if (tests.length === 0) throw new Error(`${folder} has no tests`);
+  if (tests.length === 0) throw new Error(`${directory} has no tests`);
   return tests;
 }
 

@@ -46,12 +46,12 @@ export async function imageNames(): Promise<string[]> {
 export const shortName = (image: string): string => /([^/]+):[^:]+$/.exec(image)?.[1] ?? "";
 
 /** Writes the docker archive into a cluster's folder. `more`: further names of agnhost. */
-export async function testImages(folder: string, more: readonly string[]): Promise<string> {
-  await run("sh", ["-c", fill, "sh", folder, join(root, "build")], longBuild);
+export async function testImages(directory: string, more: readonly string[]): Promise<string> {
+  await run("sh", ["-c", fill, "sh", directory, join(root, "build")], longBuild);
   const images = [...(await imageNames()), ...more].flatMap((image) => {
     const command = commands[shortName(image)];
     return command === undefined ? [] : [[image, command] as const];
   });
-  const layer = await packLayer(join(folder, "tests"), join(folder, "tests-layer.tar"));
-  return await archiveLayers(join(folder, "tests.tar"), [layer], standardPath, Object.fromEntries(images));
+  const layer = await packLayer(join(directory, "tests"), join(directory, "tests-layer.tar"));
+  return await archiveLayers(join(directory, "tests.tar"), [layer], standardPath, Object.fromEntries(images));
 }

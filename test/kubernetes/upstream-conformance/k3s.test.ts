@@ -9,12 +9,12 @@ import { testImages } from "./images.ts";
 import { logs, type UpstreamTarget, upstreamTests } from "./suite.ts";
 
 const k3s = new K3sWorld();
-const { packages: folder, internet } = k3s.world;
+const { packages: directory, internet } = k3s.world;
 
 /** The tests run on the internet, as a user's kubectl does. */
 const target: UpstreamTarget = {
-  folder: () => folder,
-  kubeconfig: () => join(folder, "kubeconfig"),
+  directory: () => directory,
+  kubeconfig: () => join(directory, "kubeconfig"),
   ipFamily: "ipv4",
   runLogged: (log, ...command) =>
     run("sh", ["-c", 'log=$1; shift; exec "$@" >>"$log" 2>&1', "sh", log, ...command], {

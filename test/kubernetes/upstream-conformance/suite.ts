@@ -17,7 +17,7 @@ const e2e = join(root, "build/go/e2e.test");
 export const logs = join(root, "build/conformance");
 
 /** A cluster of three nodes, as Kubernetes' tests reach it. */
-export interface UpstreamTarget extends Pick<Cluster, "folder" | "kubeconfig"> {
+export interface UpstreamTarget extends Pick<Cluster, "directory" | "kubeconfig"> {
   /** The primary family. */
   readonly ipFamily: "ipv4" | "ipv6";
   /** Runs a program to its end on a machine that reaches the API server, and appends its output to the file `log`. */
@@ -29,7 +29,7 @@ export function conformanceCluster(families: Families, agnhostNames: readonly st
   const dnsAddress = families === "ipv6" ? "fd96::a" : "10.96.0.10";
   const running = cluster({
     families,
-    images: async (folder) => [await testImages(folder, agnhostNames)],
+    images: async (directory) => [await testImages(directory, agnhostNames)],
     runtime: "crun",
     kubelet: {
       clusterDNS: [dnsAddress],
@@ -52,7 +52,7 @@ export function conformanceCluster(families: Families, agnhostNames: readonly st
   afterAll(async () => {
     const kept = join(logs, `${families}-cluster`);
     const copy = 'rm -rf "$2"; mkdir -p "$2"; cd "$1" && cp -r --parents -t "$2" */*.log */pod-logs/weave_* || true';
-    await run("sh", ["-c", copy, "sh", running.folder(), kept], longBuild);
+    await run("sh", ["-c", copy, "sh", running.directory(), kept], longBuild);
   });
   return {
     ...running,
@@ -62,8 +62,8 @@ export function conformanceCluster(families: Families, agnhostNames: readonly st
 }
 
 /** Nodes forward to pods only from the origins in `expose-from`. Returns the file. */
-async function manifestsOpenToApiServer({ folder, addressOf }: Cluster): Promise<string> {
-  const file = join(folder(), "weave.yaml");
+async function manifestsOpenToApiServer({ directory, addressOf }: Cluster): Promise<string> {
+  const file = join(directory(), "weave.yaml");
   const shipped = await readFile(manifests, "utf8");
   await writeFile(file, shipped.replace("weave.conf: |\n", `$&    expose-from = ${addressOf(outside)}\n`));
   return file;
@@ -107,8 +107,8 @@ export async function upstreamTests(
   const chosen = all.filter((test) => focus.test(test) && isInFocus(test));
   const excuseOf = (test: string) => notRun.find(([pattern]) => pattern.test(test))?.[1];
   const toRun = chosen.filter((test) => excuseOf(test) === undefined);
-  const folder = join(logs, `${name.replaceAll(/\W+/g, "-")}-${++runs}`);
-  const specs = toRun.length === 0 ? [] : await ginkgo(running, toRun, processes, folder);
+  const directory = join(logs, `${name.replaceAll(/\W+/g, "-")}-${++runs}`);
+  const specs = toRun.length === 0 ? [] : await ginkgo(running, toRun, processes, directory);
   const textOf = (spec: Spec) => [...(spec.ContainerHierarchyTexts ?? []), spec.LeafNodeText].join(" ");
   const results = chosen.map((test): Result => {
     const reason = excuseOf(test);
@@ -123,20 +123,20 @@ async function ginkgo(
   running: UpstreamTarget,
   tests: readonly string[],
   processes: number,
-  folder: string,
+  directory: string,
 ): Promise<Spec[]> {
-  await rm(folder, { recursive: true, force: true });
-  await mkdir(folder, { recursive: true });
-  const [log, report] = [join(folder, "ginkgo.log"), join(folder, "report.json")];
+  await rm(directory, { recursive: true, force: true });
+  await mkdir(directory, { recursive: true });
+  const [log, report] = [join(directory, "ginkgo.log"), join(directory, "report.json")];
   const command = [
     "env",
-    `KUBECACHEDIR=${join(running.folder(), "kubectl")}`,
+    `KUBECACHEDIR=${join(running.directory(), "kubectl")}`,
     join(root, "build/go/ginkgo"),
     `--procs=${Math.min(processes, tests.length)}`,
     "--timeout=40m",
     "--no-color",
     "--silence-skips",
-    `--output-dir=${folder}`,
+    `--output-dir=${directory}`,
     "--json-report=report.json",
     ...tests.map((test) => `--focus=${test.replaceAll(/[^\w ]/g, "\\$&")}$`),
     e2e,

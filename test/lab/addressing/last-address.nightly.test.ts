@@ -15,7 +15,7 @@ const hosts = Object.keys(releases) as Host[];
 const lab = meshLab({ hosts: hosts.length, containers: 0 });
 /** Gives a container the machine's programs. */
 const programs = `-v /usr:/usr:ro -v /usr/lib:/lib:ro -v /usr/lib64:/lib64:ro -v ${unpacked}/usr/bin:/opt:ro`;
-let folder: string;
+let directory: string;
 
 const docker = async (host: Host, line: string) => (await lab.ok(host, dockerClient, ...line.split(" "))).trim();
 const prints = (host: Host, line: string, wanted: string) =>
@@ -27,11 +27,11 @@ const addressOf = (host: Host, name: string) =>
   lab.ok(host, dockerClient, "inspect", "-f", "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}", name);
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), "weave-last-"));
-  await makeBusyboxImage(folder);
+  directory = await mkdtemp(join(tmpdir(), "weave-last-"));
+  await makeBusyboxImage(directory);
   const prepare = async (host: Host) => {
-    await startDocker(lab, host, folder, { release: releases[host] });
-    await docker(host, `load --quiet --input ${folder}/busybox.tar`);
+    await startDocker(lab, host, directory, { release: releases[host] });
+    await docker(host, `load --quiet --input ${directory}/busybox.tar`);
     await prints(host, "network ls", "weave");
     await docker(host, "network create -d weave --ipam-driver weave back");
   };
@@ -40,8 +40,8 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await lab.lab("down");
-  await endContainers(folder);
-  await rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
+  await endContainers(directory);
+  await rm(directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
 });
 
 test("a container that is removed while no router runs leaves at the next launch, and its successor gets its address", async () => {
@@ -80,10 +80,10 @@ test("a Redis Cluster forms again after its three hosts lost power", { timeout: 
 
   for (const host of members) {
     await labKill(lab.name, host, "host");
-    await endContainers(join(folder, host));
-    await rm(join(folder, host, "run"), { recursive: true });
+    await endContainers(join(directory, host));
+    await rm(join(directory, host, "run"), { recursive: true });
   }
   for (const host of members) await labStart(lab.name, host);
-  await Promise.all(members.map((host) => startDocker(lab, host, folder, { release: releases[host] })));
+  await Promise.all(members.map((host) => startDocker(lab, host, directory, { release: releases[host] })));
   for (const host of members) for (const key of keys) await prints(host, `${cli} -c get ${key}`, `value-${key}`);
 });

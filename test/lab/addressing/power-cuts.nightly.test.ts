@@ -29,12 +29,12 @@ function stepsOn(lab: ContainerLab) {
     addresses: async () =>
       (await rows()).map((row) => [row.name, row.network ?? "weave", row.addresses, row.ipv6].join(" ")).toSorted(),
     isReady: async () => (await lab.client("h1").call("GET /v1/ready")).ready,
-    boot: (options?: DockerOptions) => startDocker(lab, "h1", lab.folder, options),
+    boot: (options?: DockerOptions) => startDocker(lab, "h1", lab.directory, options),
     /** Cuts the power of h1, and starts its router again. */
     cutPower: async () => {
       await labKill(lab.name, "h1", "host");
-      await endContainers(`${lab.folder}/h1`);
-      await rm(`${lab.folder}/h1/run`, { recursive: true });
+      await endContainers(`${lab.directory}/h1`);
+      await rm(`${lab.directory}/h1/run`, { recursive: true });
       await labStart(lab.name, "h1", { connected: true });
     },
   };
@@ -132,24 +132,24 @@ describe("30 containers", () => {
   test("with deferred starts off, Docker starts the containers itself", { timeout }, async () => {
     await lab.setDeferredStarts("off");
     await cutPower();
-    await rm(`${lab.folder}/h1/log`);
+    await rm(`${lab.directory}/h1/log`);
     const since = performance.now();
     await boot();
     // Before release 29, Docker fails a dependent container if it happens to start it first.
     const started = await running();
     await awaitAnswers([...mainServers, ...dependents.filter(({ name }) => started.includes(name))]);
     report(`deferred starts off, until the ${started.length} that Docker started answer`, since);
-    expect(await lab.sh("h1", `cat ${lab.folder}/h1/log`)).not.toContain("weave defers");
+    expect(await lab.sh("h1", `cat ${lab.directory}/h1/log`)).not.toContain("weave defers");
   });
 });
 
 /** An authorization plugin that denies all starts while the file `deny` exists. */
-const authorization = (folder: string) => `
+const authorization = (directory: string) => `
 import http.server, json, os, socketserver
 class Plugin(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         sent = json.loads(self.rfile.read(int(self.headers.get("Content-Length", 0))) or "{}")
-        denied = sent.get("RequestUri", "").endswith("/start") and os.path.exists("${folder}/deny")
+        denied = sent.get("RequestUri", "").endswith("/start") and os.path.exists("${directory}/deny")
         body = json.dumps({"Implements": ["authz"], "Allow": not denied, "Msg": "starts are denied"}).encode()
         self.send_response(200); self.send_header("Content-Length", len(body)); self.end_headers(); self.wfile.write(body)
     def log_message(self, *words): pass
@@ -182,7 +182,7 @@ describe("faults during the deferred starts", () => {
     // It starts first, and fails until the others run.
     await run(
       "app",
-      `--restart unless-stopped --network weave -v ${lab.folder}:/lab busybox sh -c '${waitsForOthers}'`,
+      `--restart unless-stopped --network weave -v ${lab.directory}:/lab busybox sh -c '${waitsForOthers}'`,
     );
     for (const [name, network] of Object.entries({ cache: "weave", db: "other", proxy: "weave" }))
       await run(name, `--restart unless-stopped --network ${network} ${server()}`);
@@ -289,8 +289,8 @@ describe("faults during the deferred starts", () => {
     const before = await addresses();
     const reboot = async () => {
       await cutPower();
-      await giveOwnRun(lab, "h1", lab.folder);
-      await lab.start("h1", "python3", "-c", authorization(lab.folder)).printed("listening");
+      await giveOwnRun(lab, "h1", lab.directory);
+      await lab.start("h1", "python3", "-c", authorization(lab.directory)).printed("listening");
       await boot({ release, flags: ["--authorization-plugin=guard"] });
     };
     await lab.file("deny", "");

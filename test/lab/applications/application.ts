@@ -72,7 +72,7 @@ export abstract class Application {
 
   /** The path of the client's journal. */
   protected get journal(): string {
-    return join(this.lab.folder, "journals", `${this.name}.journal`);
+    return join(this.lab.directory, "journals", `${this.name}.journal`);
   }
 
   /** The ids of the rounds that succeeded, or whose write the application acknowledged. */

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { beforeAll, expect, test } from "vitest";
 import { run } from "../../../host/run.ts";
 import { labStart } from "../../../weave-cli/lab/power.ts";
-import { labFolder } from "../../../weave-cli/lab/state.ts";
+import { labDirectory } from "../../../weave-cli/lab/state.ts";
 import { containerLab } from "../support/container-lab.ts";
 import { chooseRelease, dockerClient } from "../support/runtimes/docker-host.ts";
 import { archiveImages } from "../support/runtimes/image-archive.ts";
@@ -70,7 +70,7 @@ beforeAll(async () => {
   await Promise.all(["h1", "h2", "h3"].map((host) => lab.startDocker(host, { release })));
   for (const [name, command] of Object.entries(commands)) {
     const root = await provide("discovery-client.sh", name);
-    const archive = await archiveImages(lab.folder, name, root, "/usr/bin:/bin", { [`${name}:latest`]: command });
+    const archive = await archiveImages(lab.directory, name, root, "/usr/bin:/bin", { [`${name}:latest`]: command });
     await sh("h1", `docker load -qi ${archive}; rm ${archive}`);
   }
   await sh("h1", "weave discovery add weave; weave discovery approve h2 weave");
@@ -90,7 +90,7 @@ test.each(["installed", "26", "28", "29"])(
       release === "installed"
         ? dockerClient
         : `${await provide("../support/runtimes/docker-release.sh", release)}/docker`;
-    const socket = `unix://${labFolder(lab.name)}/h1/run/discovery/weave/docker.sock`;
+    const socket = `unix://${labDirectory(lab.name)}/h1/run/discovery/weave/docker.sock`;
     const docker = async (words: string) => (await run(client, ["-H", socket, ...words.split(" ")])).stdout.trim();
     const row = await docker("ps --filter name=@h2$");
     expect(row).toMatch(/\n[0-9a-f]{12} +busybox .* Up \d+ \w+ \(healthy\) +80\/tcp +shop.web.1@h2$/);

@@ -28,7 +28,7 @@ export function applicationLab(): ContainerLab {
 export async function archiveApplications(lab: ContainerLab): Promise<string> {
   const { stdout: root } = await run("sh", [join(import.meta.dirname, "programs.sh")], { timeoutMs: 280_000 });
   const path = "/usr/lib/postgresql/15/bin:/usr/sbin:/usr/bin:/bin";
-  return archiveImages(lab.folder, "applications", root.trim(), path, {
+  return archiveImages(lab.directory, "applications", root.trim(), path, {
     "nginx:latest": ["nginx", "-g", "daemon off;"],
     "alertmanager:latest": ["prometheus-alertmanager"],
     "etcd:latest": ["etcd"],
@@ -47,7 +47,7 @@ export async function installDocker(lab: ContainerLab, archive: string): Promise
   await Promise.all(
     hosts.map(async (host) => {
       await lab.useNameServer(host, underlayOf(internet));
-      await startDocker(lab, host, lab.folder, docker);
+      await startDocker(lab, host, lab.directory, docker);
       await lab.sh(host, `docker load --quiet --input ${archive}`);
     }),
   );
@@ -62,8 +62,8 @@ export async function cutPower(lab: ContainerLab, host: string): Promise<void> {
     "table inet silence { chain out { type filter hook postrouting priority 0; oif eth0 drop; }; }",
   );
   await labKill(lab.name, host, "host");
-  await endContainers(join(lab.folder, host));
-  await rm(join(lab.folder, host, "run"), { recursive: true });
+  await endContainers(join(lab.directory, host));
+  await rm(join(lab.directory, host, "run"), { recursive: true });
 }
 
 /** Powers a host on, and starts weave and then Docker, in the order of their systemd units. It starts no container. */
@@ -71,7 +71,7 @@ export async function boot(lab: ContainerLab, host: string): Promise<void> {
   const state = await readLab(lab.name);
   await powerOn(state, hostNamed(state, host));
   await lab.useNameServer(host, underlayOf(internet));
-  await giveOwnRun(lab, host, lab.folder);
+  await giveOwnRun(lab, host, lab.directory);
   await lab.sh(host, "weave launch");
-  await startDocker(lab, host, lab.folder, docker);
+  await startDocker(lab, host, lab.directory, docker);
 }

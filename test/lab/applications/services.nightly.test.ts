@@ -68,8 +68,8 @@ async function underLoad(what: string, change: (load: Load) => Promise<void>, re
 const startOfNginx = () => lab.sh(server, "docker inspect -f {{.State.StartedAt}} shop-nginx-1");
 
 beforeAll(async () => {
-  await installDocker(lab, await archiveCommonImages(lab.folder));
-  for (const archive of await archiveServerImages(lab.folder)) await lab.sh(server, `docker load -qi ${archive}`);
+  await installDocker(lab, await archiveCommonImages(lab.directory));
+  for (const archive of await archiveServerImages(lab.directory)) await lab.sh(server, `docker load -qi ${archive}`);
   await reader.copyFiles();
   await lab.sh(server, "weave launch --name vps");
   for (const host of [home, office]) {

@@ -18,8 +18,8 @@ import { unpacked } from "../support/unpacked.ts";
 
 const metricsFlag = "--metrics-address=0.0.0.0:6782";
 const lab = containerLab({ hosts: 4, containers: 0, words: [`--flag=${metricsFlag}`, "--flag=--metrics-scope=mesh"] });
-const folder = mkdtempSync(`${tmpdir()}/weave-alerts-`);
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(`${tmpdir()}/weave-alerts-`);
+afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 const read = (path: string) => readFileSync(new URL(`../../../${path}`, import.meta.url), "utf8");
 const [page, rules] = [read("docs/guides/monitor.md"), read("deploy/monitoring/alerts.yaml")];
@@ -101,10 +101,13 @@ beforeAll(async () => {
     text.replace(/\b(\d+)([sm])\b/g, (_all, count, unit) => `${(count * minuteMs) / (unit === "s" ? 60 : 1)}ms`);
   const documented = blocksOf(page).find(({ language }) => language === "yaml")?.text ?? "";
   const further = [...targets.keys()].slice(1).map((target) => `, "${target}"`);
-  writeFileSync(`${folder}/prometheus.yml`, shortened(documented).replace(/(?<=targets: .*)]/, `${further.join("")}]`));
-  writeFileSync(`${folder}/weave-alerts.yaml`, shortened(rules));
+  writeFileSync(
+    `${directory}/prometheus.yml`,
+    shortened(documented).replace(/(?<=targets: .*)]/, `${further.join("")}]`),
+  );
+  writeFileSync(`${directory}/weave-alerts.yaml`, shortened(rules));
   checkedAt = Date.now();
-  const flags = [`--config.file=${folder}/prometheus.yml`, `--storage.tsdb.path=${folder}/data`];
+  const flags = [`--config.file=${directory}/prometheus.yml`, `--storage.tsdb.path=${directory}/data`];
   lab.start("h1", `${unpacked}/usr/bin/prometheus`, ...flags);
   await untilSeries("sum(weave_ready) == 4 and sum(weave_host_up) == 12");
 }, defaultTimeoutMs);

@@ -40,7 +40,7 @@ async function tcpPortFor(socket: string): Promise<number> {
 }
 
 test("Schemathesis finds no response that differs from the description", { timeout: 1_300_000 }, async () => {
-  const port = await tcpPortFor(`${hostNamed(await readLab(lab.name), "h1").folder}/run/weave.sock`);
+  const port = await tcpPortFor(`${hostNamed(await readLab(lab.name), "h1").directory}/run/weave.sock`);
   const words = [
     "run",
     fileURLToPath(descriptionFile),

@@ -22,7 +22,7 @@ const lab = meshLab({ hosts: 2 });
 let socket = "";
 beforeAll(async () => {
   const [host] = hostsOf(await readLab(lab.name));
-  socket = `${host?.folder}/run/weave.sock`;
+  socket = `${host?.directory}/run/weave.sock`;
 });
 
 interface Answer {

@@ -146,7 +146,8 @@ describe("launch", () => {
       const { status, stderr } = await on("h1", "launch", word);
       expect({ word, status, stderr }).toEqual({ word, status: 2, stderr: expect.stringMatching(said) });
     }
-    const leftOver = existsSync(join(h1.folder, "run/supervisor.pid")) || existsSync(join(h1.folder, "run/weave.sock"));
+    const leftOver =
+      existsSync(join(h1.directory, "run/supervisor.pid")) || existsSync(join(h1.directory, "run/weave.sock"));
     expect(leftOver).toBe(false);
     const forgetful = await inside("h1", "env", "WEAVE_PASSWORD=secret", "weave", "launch");
     expect(forgetful).toMatchObject({ status: 2, stderr: expect.stringContaining("--password-file") });
@@ -181,7 +182,7 @@ describe("launch", () => {
 
   describe("on an overloaded machine", () => {
     const idleMsMax = 4_000;
-    const supervisorFile = () => join(h1.folder, "run/supervisor.pid");
+    const supervisorFile = () => join(h1.directory, "run/supervisor.pid");
 
     /** Starts the router as `weave launch`, `weave join` and `weave set` do, but with a shorter limit. */
     async function start() {
@@ -190,7 +191,7 @@ describe("launch", () => {
         const { readSettings } = ${module("stored-settings.ts")};
         await startRouter({ configuration: readSettings(), arguments: [] }, ${idleMsMax});`;
       // Not `node -e`, because the router inherits Node's options.
-      const file = join(h1.folder, "start.mjs");
+      const file = join(h1.directory, "start.mjs");
       await writeFile(file, script);
       const command = mesh.start("h1", process.execPath, file);
       const findRouter = async () => {
@@ -277,7 +278,7 @@ describe("launch", () => {
   });
 
   test("doctor finds a router whose supervisor has ended, and a launch starts another", async () => {
-    const supervisor = async () => Number(await readFile(join(h1.folder, "run/supervisor.pid"), "utf8"));
+    const supervisor = async () => Number(await readFile(join(h1.directory, "run/supervisor.pid"), "utf8"));
     process.kill(await supervisor(), "SIGKILL");
     expect((await on("h1", "doctor")).stdout).toContain("WARN  supervisor");
     expect(await statusOf("h1", "launch")).toBe(0);

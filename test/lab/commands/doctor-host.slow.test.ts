@@ -40,7 +40,7 @@ test("each thing that is in a router's way is found, and gone when it is mended"
   await shell("echo peers = 10.99.0.3 > /etc/weave/weave.conf");
   expect(await problemCodesAt(lab, "h4")).toEqual(["fail router"]);
 
-  const original = join(hostNamed(await readLab(lab.name), "h3").folder, "state/identity.json");
+  const original = join(hostNamed(await readLab(lab.name), "h3").directory, "state/identity.json");
   await shell(`
     # A copied identity and a damaged store, on a disk that is full.
     mount -t tmpfs -o size=1m none /var/lib/weave

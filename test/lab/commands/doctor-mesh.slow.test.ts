@@ -99,7 +99,7 @@ test("a deleted bridge, and a clock that is off", async () => {
 });
 
 test("a host that was cloned", async () => {
-  const original = join(hostNamed(await readLab(lab.name), "h3").folder, "state/identity.json");
+  const original = join(hostNamed(await readLab(lab.name), "h3").directory, "state/identity.json");
   // The launch exits with 5 if the router learns of the original before the command ends. The router runs either way.
   await shell(
     "h4",

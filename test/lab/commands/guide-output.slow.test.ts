@@ -11,7 +11,7 @@ import { expectShown } from "../support/shown-output.ts";
 function typistIn(lab: ContainerLab, hostOfPrompt: Readonly<Record<string, string>> = {}) {
   let token = "";
   return async ({ host, command }: { readonly host: string; readonly command: string }) => {
-    const script = `exec 2>&1; cd ${lab.folder}; ${command.replace("TOKEN", token)}`;
+    const script = `exec 2>&1; cd ${lab.directory}; ${command.replace("TOKEN", token)}`;
     const output = await lab.says(hostOfPrompt[host] ?? host, script);
     token = /weave join (weave-\S+)/.exec(output)?.[1] ?? token;
     return output;
@@ -71,10 +71,10 @@ describe("a home, a server, an office and a friend", () => {
   const [home, vps, office, friend] = ["h1", "h2", "h3", "h4"] as const;
   const lab = containerLab({ hosts: 4, bare: {} });
   const type = typistIn(lab, { home, vps, office, friend, laptop: friend });
-  const run = (host: string, script: string) => lab.sh(host, `cd ${lab.folder}; ${script}`);
+  const run = (host: string, script: string) => lab.sh(host, `cd ${lab.directory}; ${script}`);
   const settled = () => lab.settled(home, vps, office, friend);
   const meshFile = blocksOf(readFileSync(pathOfGuide("mesh-file"), "utf8"))[0]?.text ?? "";
-  const inContainer = (name: string, command: string) => `nsenter --net=${lab.folder}/${name} ${command}`;
+  const inContainer = (name: string, command: string) => `nsenter --net=${lab.directory}/${name} ${command}`;
   const serve = (name: string, port: number) =>
     lab.start(home, ...inContainer(name, `busybox httpd -f -p ${port}`).split(" "));
 

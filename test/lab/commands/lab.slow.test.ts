@@ -10,7 +10,7 @@ import { labDown } from "../../../weave-cli/lab/down.ts";
 import { labExec, labRun } from "../../../weave-cli/lab/exec.ts";
 import { labCut, labSetLine } from "../../../weave-cli/lab/link.ts";
 import { commandLineOf, isLabProcessAlive, killAndWait, recordOf } from "../../../weave-cli/lab/process.ts";
-import { hostNamed, isNetnsOf, labFolder, labNames, readHolder } from "../../../weave-cli/lab/state.ts";
+import { hostNamed, isNetnsOf, labDirectory, labNames, readHolder } from "../../../weave-cli/lab/state.ts";
 import { labUp } from "../../../weave-cli/lab/up.ts";
 import { programOf, until, weave } from "../support/mesh-lab.ts";
 import { underlayOf } from "../support/steps.ts";
@@ -22,7 +22,7 @@ const inside = (member: string, command: string, ...args: string[]) =>
 
 function expectNothingLeft(): void {
   expect(readdirSync("/run/netns").filter((netns) => isNetnsOf(name, netns))).toEqual([]);
-  expect(existsSync(labFolder(name))).toBe(false);
+  expect(existsSync(labDirectory(name))).toBe(false);
 }
 afterEach(() => labDown(name).then(expectNothingLeft));
 
@@ -37,7 +37,7 @@ test("a host has a name, a machine id and places of its own, and none of them sh
   expect((await inside("h1", "ls", "/run/weave")).stdout).toBe("mark\n");
   expect((await inside("h2", "ls", "/run/weave")).stdout).toBe("");
   for (const place of ["/run/weave", "/var/lib/weave", "/etc/weave"]) expect(existsSync(`${place}/mark`)).toBe(false);
-  expect((await readFile("/proc/self/mountinfo", "utf8")).includes(labFolder(name))).toBe(false);
+  expect((await readFile("/proc/self/mountinfo", "utf8")).includes(labDirectory(name))).toBe(false);
 });
 
 test("exec passes exit status, input, output and signals through", async () => {
@@ -79,14 +79,14 @@ test("down ends all processes, also when files and holders were lost before, and
   await labSetLine({ lab: name, from: "h1", to: "h2", oneWay: false }, { delayUs: 1 });
   const holder = await readHolder(hostNamed(built, "h1"));
   process.kill(holder!.pid, "SIGKILL");
-  await rm(`${labFolder(name)}/lab.json`);
-  await rm(`${labFolder(name)}/h2/holder.json`);
-  await mkdir(`${labFolder(name)}/h9`);
-  await writeFile(`${labFolder(name)}/h9/holder.json`, "null");
+  await rm(`${labDirectory(name)}/lab.json`);
+  await rm(`${labDirectory(name)}/h2/holder.json`);
+  await mkdir(`${labDirectory(name)}/h9`);
+  await writeFile(`${labDirectory(name)}/h9/holder.json`, "null");
   expect([await labDown(name), await labDown(name)]).toEqual([true, false]);
   const pids = readdirSync("/proc").filter((pid) => /^\d+$/.test(pid));
   const commandLines = await Promise.all(pids.map((pid) => commandLineOf(Number(pid))));
-  expect(commandLines.filter((words) => words.join().includes(`${labFolder(name)}/`))).toEqual([]);
+  expect(commandLines.filter((words) => words.join().includes(`${labDirectory(name)}/`))).toEqual([]);
 });
 
 test("down ends a runtime's container, which has left the host's namespaces", async () => {
@@ -115,7 +115,7 @@ test("a lab that does not come up says why, and is taken down again", async () =
 
 test("a lab replaces the namespaces that an earlier one left", async () => {
   await buildLab(request);
-  await rm(labFolder(name), { recursive: true });
+  await rm(labDirectory(name), { recursive: true });
   await buildLab(request);
 });
 

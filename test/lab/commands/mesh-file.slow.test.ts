@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { PlanView } from "../../../api/plan.ts";
 import { anyStatus, run } from "../../../host/run.ts";
-import { labFolder } from "../../../weave-cli/lab/state.ts";
+import { labDirectory } from "../../../weave-cli/lab/state.ts";
 import { networkPolicy, selecting, soon } from "../support/container-lab.ts";
 import { meshLab } from "../support/mesh-lab.ts";
 import { addressServer, machine, siteAddressOf, siteNetwork, siteOf } from "../support/topologies/site.ts";
@@ -13,7 +13,7 @@ const lab = meshLab({ hosts: 3 });
 const visitor = "198.51.100.7";
 const site = siteOf(lab, [visitor]);
 const [home, vps, office] = ["h1", "h2", "h3"] as const;
-const pathOf = (name: string) => join(labFolder(lab.name), name);
+const pathOf = (name: string) => join(labDirectory(lab.name), name);
 const weave = (host: string, line: string) => lab.ok(host, "weave", ...line.split(" "));
 const attempt = (host: string, line: string) => lab.exec(host, "weave", ...line.split(" "));
 const file = () => pathOf("mesh.yaml");
@@ -138,7 +138,7 @@ test("a new server gets nothing until the admin trusts it, and then every servic
 });
 
 test("diff names the admin whose settings a file would replace", async () => {
-  const phrase = join(labFolder(lab.name), home, "state", "recovery-phrase");
+  const phrase = join(labDirectory(lab.name), home, "state", "recovery-phrase");
   await weave(office, `admin add --phrase-file ${phrase}`);
   const text = readFileSync(file(), "utf8")
     .replace("confinement: [ weave ]", "confinement: none")

@@ -16,25 +16,25 @@ const server = "busybox sh -c 'echo Welcome >/index.html; exec httpd -f -h /'";
 
 describe("Ansible", () => {
   const lab = containerLab({ hosts: 3, bare: { nats: { h2: "port-restricted", h3: "port-restricted" } } });
-  const { folder } = lab;
+  const { directory } = lab;
   const serverAddress = "10.99.0.1";
 
   /** Lab hosts have no sshd, so Ansible starts a Python that enters the host. Returns the line of the inventory. */
   async function inventoryLine(name: string, member: string): Promise<string> {
     const { args, environment } = await entryInto({ lab: lab.name, member, command: "/usr/bin/python3", args: [] });
     const words = [...Object.entries(environment).map((pair) => pair.join("=")), "nsenter", ...args];
-    const python = join(folder, `python-${name}`);
+    const python = join(directory, `python-${name}`);
     writeFileSync(python, `#!/bin/sh\nexec env '${words.join("' '")}' "$@"\n`, { mode: 0o755 });
     return `${name} ansible_connection=local ${member === "h1" ? `ansible_host=${serverAddress}` : ""} ansible_python_interpreter=${python}\n`;
   }
 
   /** The lab's hosts have weave already. */
   async function output(): Promise<string> {
-    const words = ["-i", join(folder, "inventory"), "--skip-tags", "install", join(folder, "weave.yaml")];
+    const words = ["-i", join(directory, "inventory"), "--skip-tags", "install", join(directory, "weave.yaml")];
     const environment = {
       LC_ALL: "C.UTF-8",
-      ANSIBLE_HOME: folder,
-      ANSIBLE_REMOTE_TEMP: folder,
+      ANSIBLE_HOME: directory,
+      ANSIBLE_REMOTE_TEMP: directory,
       ANSIBLE_GATHERING: "explicit",
     };
     // Ansible refuses the sockets that Node gives it as its output.
@@ -70,7 +70,7 @@ describe("Ansible", () => {
     await soon(
       async () => (await visitor.run("curl", "-s", "--noproxy", "*", "-m", "2", `${serverAddress}:8080`)).stdout,
     ).toBe("Welcome\n");
-    for (const host of ["h1", "h2", "h3"]) await lab.sh(host, `weave diff --prune -f ${join(folder, "mesh.yaml")}`);
+    for (const host of ["h1", "h2", "h3"]) await lab.sh(host, `weave diff --prune -f ${join(directory, "mesh.yaml")}`);
   }
 
   /** The other hosts hear nothing of it. */
@@ -82,9 +82,9 @@ describe("Ansible", () => {
   test("the playbook sets up the guide's hosts, and its second run changes nothing", { timeout: 600_000 }, async () => {
     const page = readFileSync(new URL("../../../docs/guides/automate.md", import.meta.url), "utf8");
     for (const { text } of blocksOf(page).filter(({ language }) => language === "yaml"))
-      writeFileSync(join(folder, /^# (\S+)/.exec(text)?.[1] ?? ""), text);
+      writeFileSync(join(directory, /^# (\S+)/.exec(text)?.[1] ?? ""), text);
     const lines = await Promise.all(["vps", "home", "office"].map((name, at) => inventoryLine(name, `h${at + 1}`)));
-    writeFileSync(join(folder, "inventory"), lines.join(""));
+    writeFileSync(join(directory, "inventory"), lines.join(""));
     await placeUfw(lab, "h1");
     await lab.ok("h3", "sh", "-ec", "ip link add lan up type bridge; ip address add 192.168.5.50/24 dev lan");
 

@@ -104,10 +104,10 @@ test("no command is forgotten", async () => {
 
 describe("two hosts", () => {
   const lab = meshLab({ hosts: 2, bare: {} });
-  const folder = mkdtempSync(join(tmpdir(), "weave-repeat-"));
+  const directory = mkdtempSync(join(tmpdir(), "weave-repeat-"));
   const netns = `${lab.name}-web`;
   const shell = (host: string, script: string) =>
-    lab.exec(host, "sh", "-ec", `cd ${folder}; NETNS=${netns}; ${script}`);
+    lab.exec(host, "sh", "-ec", `cd ${directory}; NETNS=${netns}; ${script}`);
   /** The field `changed`, or the error. */
   async function changed(host: string, line: string): Promise<unknown> {
     const { status, stdout, stderr } = await shell(host, `weave ${line} --json`);
@@ -124,8 +124,8 @@ describe("two hosts", () => {
       metadata: { name: "guard" },
       spec,
     };
-    writeFileSync(join(folder, "guard.yaml"), JSON.stringify(policy));
-    writeFileSync(join(folder, "mesh.yaml"), "version: 1\nnetworks: { spare: {} }");
+    writeFileSync(join(directory, "guard.yaml"), JSON.stringify(policy));
+    writeFileSync(join(directory, "mesh.yaml"), "version: 1\nnetworks: { spare: {} }");
     await lab.ok(
       "h2",
       "sh",
@@ -135,7 +135,7 @@ describe("two hosts", () => {
   });
   afterAll(async () => {
     await lab.exec("h2", "ip", "netns", "delete", netns);
-    rmSync(folder, { recursive: true });
+    rmSync(directory, { recursive: true });
   });
 
   test("a repeated command succeeds and changes nothing", { timeout: 500_000 }, async () => {
@@ -150,7 +150,7 @@ describe("two hosts", () => {
       if (line !== "launch") continue;
       // With a token for all networks, `network accept` would have nothing to change.
       const { token } = await lab.client("h1").call("POST /v1/members/invitations", { networks: ["weave"] });
-      writeFileSync(join(folder, "token"), token);
+      writeFileSync(join(directory, "token"), token);
       await lab.ok("h1", "weave", "invite", "--cluster=shop");
       await shell("h1", "mv /var/lib/weave/recovery-phrase phrase");
     }
@@ -179,7 +179,7 @@ describe("two hosts", () => {
       [false, ""],
     ]);
     expect(await changed("h2", "join /etc/weave/token")).toBe(false);
-    writeFileSync(join(folder, "relative.token"), token, { mode: 0o600 });
+    writeFileSync(join(directory, "relative.token"), token, { mode: 0o600 });
     expect(await changed("h2", "join relative.token")).toBe(false);
     const { fingerprint } = await lab.json<{ fingerprint: string }>("h1", "admin", "rotate");
     const trust = `admin trust ${fingerprint}`;

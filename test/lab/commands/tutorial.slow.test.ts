@@ -11,7 +11,7 @@ import { weave } from "../support/mesh-lab.ts";
 import { expectStep, inThisRun, type Meanings, stepsOfGuide } from "../support/shown-output.ts";
 
 const lab = `t${process.pid}-tutorial`;
-const folder = mkdtempSync(join(tmpdir(), "weave-tutorial-"));
+const directory = mkdtempSync(join(tmpdir(), "weave-tutorial-"));
 const meanings: Meanings = new Map();
 const repeated = { timeout: 60_000, interval: 500 };
 
@@ -22,20 +22,20 @@ part=$2
 shift 2
 exec ${weave} lab "$part" --name ${lab} "$@"
 `;
-writeFileSync(join(folder, "weave"), ours, { mode: 0o755 });
+writeFileSync(join(directory, "weave"), ours, { mode: 0o755 });
 
 /** The labs of the script for CI, which first writes a file with the lab's name. */
-const scriptsLabs = () => readdirSync(folder).flatMap((name) => /^lab-(\d+)\.json$/.exec(name)?.[1] ?? []);
+const scriptsLabs = () => readdirSync(directory).flatMap((name) => /^lab-(\d+)\.json$/.exec(name)?.[1] ?? []);
 
 afterAll(async () => {
   for (const name of [lab, ...scriptsLabs().map((id) => `ci-${id}`)])
     await run(weave, ["lab", "down", "--name", name], { acceptStatus: anyStatus });
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 async function type(commands: string) {
   const script = inThisRun(commands, meanings).replaceAll("wl-weave-", `wl-${lab}-`);
-  const words = ["-c", `cd ${folder}; PATH=${folder}:$PATH; ${script}`];
+  const words = ["-c", `cd ${directory}; PATH=${directory}:$PATH; ${script}`];
   const { status, stdout, stderr } = await run("sh", words, { acceptStatus: anyStatus, timeoutMs: 60_000 });
   return { status, stderr, output: stdout.replaceAll(lab, "weave") };
 }
@@ -62,7 +62,7 @@ async function expectNoTokenInCommandLines(): Promise<void> {
 
 test("the script for CI ends well, and leaves no lab", { timeout: 90_000 }, async () => {
   const script = stepsOfGuide("lab").find(({ output }) => output !== "");
-  const words = ["-c", `cd ${folder}; PATH=${dirname(weave)}:$PATH; ${script?.command}`];
+  const words = ["-c", `cd ${directory}; PATH=${dirname(weave)}:$PATH; ${script?.command}`];
   const { stdout } = await run("sh", words, { timeoutMs: 80_000 });
   expect(stdout).toBe(script?.output);
   const { stdout: labs } = await run(weave, ["lab", "ls"]);

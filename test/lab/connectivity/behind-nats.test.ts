@@ -8,7 +8,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { execPath } from "node:process";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { labFolder } from "../../../weave-cli/lab/state.ts";
+import { labDirectory } from "../../../weave-cli/lab/state.ts";
 import { makeAdmin } from "../support/admin.ts";
 import { networkPolicy } from "../support/container-lab.ts";
 import { pathBecomes, peerOf } from "../support/datapath/fast-path-lab.ts";
@@ -120,7 +120,7 @@ describe("three homes and a server", () => {
     for (const ping of pings) await ping.printed("bytes from");
     const receiver = lab.start(to, execPath, "-e", hashReceiver);
     await receiver.printed("ready");
-    const file = join(labFolder(lab.name), "markers");
+    const file = join(labDirectory(lab.name), "markers");
     await writeFile(file, Buffer.alloc(200_000, marker));
     await lab.ok(from, execPath, "-e", fileSender(file, lab.address(to)));
 
@@ -189,7 +189,7 @@ describe("three homes and a server", () => {
     const values = Array.from({ length: 1_500 }, (_, at) => String(at).padStart(63, "x"));
     const spec = { podSelector: { matchExpressions: [{ key: "app", operator: "In", values }] } };
     const names = Array.from({ length: 12 }, (_, at) => `large-${at}`);
-    const file = join(labFolder(lab.name), "policies.yaml");
+    const file = join(labDirectory(lab.name), "policies.yaml");
     await writeFile(file, names.map((name) => JSON.stringify(networkPolicy(`default/${name}`, spec))).join("\n---\n"));
     await weave(left, "apply", "--timeout=1m", "-f", file);
     await lab.settled(left, right);

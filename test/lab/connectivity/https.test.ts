@@ -14,7 +14,7 @@ import { stepsOn } from "../support/steps.ts";
 import { unpacked } from "../support/unpacked.ts";
 
 const lab = meshLab({ hosts: 5, words: ["--nat=h4=port-restricted"] });
-const folder = mkdtempSync("/tmp/weave-https-");
+const directory = mkdtempSync("/tmp/weave-https-");
 const front = "tls://mesh.example.com:443";
 const proxy = "http://robot:s3cret%40%2Fx@10.99.0.5:3128";
 const { sh, connectionOf: connection } = stepsOn(lab);
@@ -27,31 +27,31 @@ function writeConfigurations(): void {
   const guide = blocksOf(readFileSync(new URL("../../../docs/guides/https.md", import.meta.url), "utf8"));
   const [stream, site] = guide.filter(({ language }) => language === "nginx").map(({ text }) => text);
   writeFileSync(
-    `${folder}/nginx.conf`,
+    `${directory}/nginx.conf`,
     `load_module ${unpacked}/usr/lib/nginx/modules/ngx_stream_module.so;
-    daemon off; pid ${folder}/nginx.pid; events { worker_connections 768; }
+    daemon off; pid ${directory}/nginx.pid; events { worker_connections 768; }
     http { access_log off; server { ${site}
       ssl_certificate fullchain.pem; ssl_certificate_key privkey.pem; return 200 "site for $remote_addr"; } }
-    ${stream?.replace("stream {", `stream { log_format names $ssl_preread_server_name; access_log ${folder}/names names;`)}`,
+    ${stream?.replace("stream {", `stream { log_format names $ssl_preread_server_name; access_log ${directory}/names names;`)}`,
   );
-  writeFileSync(`${folder}/hosts`, "10.99.0.1 mesh.example.com\n");
-  mkdirSync(`${folder}/empty`);
+  writeFileSync(`${directory}/hosts`, "10.99.0.1 mesh.example.com\n");
+  mkdirSync(`${directory}/empty`);
   writeFileSync(
-    `${folder}/squid.conf`,
+    `${directory}/squid.conf`,
     `http_port 3128
-    auth_param basic program ${folder}/basic_ncsa_auth ${folder}/users
+    auth_param basic program ${directory}/basic_ncsa_auth ${directory}/users
     acl staff proxy_auth REQUIRED
     acl https port 443
     acl anywhere proxy_auth operator
     http_access allow CONNECT anywhere
     http_access allow CONNECT https staff
     http_access deny all
-    hosts_file ${folder}/hosts
+    hosts_file ${directory}/hosts
     dns_nameservers 127.0.0.1
     visible_hostname proxy
     mime_table /dev/null
-    icon_directory ${folder}/empty
-    error_directory ${folder}/empty
+    icon_directory ${directory}/empty
+    error_directory ${directory}/empty
     unlinkd_program /bin/true
     logfile_daemon /bin/true
     pinger_enable off
@@ -72,7 +72,7 @@ async function serve(host: string, port: number, ...command: string[]): Promise<
 }
 
 async function startNginx(): Promise<void> {
-  nginx = await serve("h1", 443, "nginx", "-e", "stderr", "-c", `${folder}/nginx.conf`);
+  nginx = await serve("h1", 443, "nginx", "-e", "stderr", "-c", `${directory}/nginx.conf`);
 }
 
 async function reaches(from: string, to: string): Promise<void> {
@@ -84,15 +84,15 @@ async function reaches(from: string, to: string): Promise<void> {
 
 beforeAll(async () => {
   // squid runs as another user.
-  chmodSync(folder, 0o755);
-  issueCertificate(folder, "www.example.com");
+  chmodSync(directory, 0o755);
+  issueCertificate(directory, "www.example.com");
   writeConfigurations();
   await Promise.all(["h2", "h3", "h5"].map((host) => sh(host, "weave reset --force")));
   await sh("h1", "weave host rm h2 h3 h5");
   await sh("h4", "weave connect --replace 10.99.0.1");
   await sh(
     "h5",
-    `cd ${folder}; cp ${unpacked}/usr/lib/squid/basic_ncsa_auth .; for user in robot operator; do echo "$user:$(openssl passwd -apr1 s3cret@/x)"; done >users`,
+    `cd ${directory}; cp ${unpacked}/usr/lib/squid/basic_ncsa_auth .; for user in robot operator; do echo "$user:$(openssl passwd -apr1 s3cret@/x)"; done >users`,
   );
   await serve(
     "h5",
@@ -104,7 +104,7 @@ beforeAll(async () => {
     "-n",
     `weave${process.pid}`,
     "-f",
-    `${folder}/squid.conf`,
+    `${directory}/squid.conf`,
   );
   await startNginx();
   for (const host of ["h2", "h3"])
@@ -120,7 +120,7 @@ beforeAll(async () => {
 
 afterAll(() => {
   // squid leaves its shared memory behind when the lab kills it.
-  for (const path of [folder, ...globSync(`/dev/shm/weave${process.pid}-*`)])
+  for (const path of [directory, ...globSync(`/dev/shm/weave${process.pid}-*`)])
     rmSync(path, { recursive: true, force: true });
 });
 
@@ -180,7 +180,7 @@ test("TLS names the server, by which the front tells the router from the web sit
   // nginx logs a connection when it ends. Only routers have asked for this name so far.
   await sh("h3", "weave stop");
   await expect
-    .poll(() => readFileSync(`${folder}/names`, "utf8"), { timeout: 30_000 })
+    .poll(() => readFileSync(`${directory}/names`, "utf8"), { timeout: 30_000 })
     .toMatch(/^mesh\.example\.com$/m);
 });
 
@@ -210,7 +210,7 @@ describe("later", () => {
     await eventually("h2", "status targets").toContain(
       "the direct connection failed; the proxy 10.99.0.5:3128 forbids",
     );
-    await sh("h1", `sed -i '/proxy_protocol on/d' ${folder}/nginx.conf`);
+    await sh("h1", `sed -i '/proxy_protocol on/d' ${directory}/nginx.conf`);
     await startNginx();
     expect(await until(() => connection("h2", "h1"), { what: "h2 to connect" })).toMatchObject({ remote: front });
   });

@@ -21,10 +21,10 @@ const lab = meshLab({
 });
 /** The promise of docs/reference/network.md: hosts probe each other at least every 25 s. */
 const foundWithinMs = 30_000;
-let folder: string;
+let directory: string;
 
 const sh = (host: string, script: string) => lab.ok(host, "sh", "-ec", script);
-const dockerFolder = (host: string) => `${folder}-${host}`;
+const dockerDirectory = (host: string) => `${directory}-${host}`;
 const start = (host: string, name: string) =>
   sh(host, `docker run -d --restart unless-stopped --network weave --name ${name} --label app=${name} ${webImage}`);
 /** From the container `web-HOST`. */
@@ -42,8 +42,8 @@ const tokenIn = (printed: string) => /weave join (\S+)/.exec(printed)?.[1] ?? ex
 async function cutPower(host: string): Promise<void> {
   const state = await readLab(lab.name);
   await powerOff(state, hostNamed(state, host));
-  await endContainers(dockerFolder(host));
-  await rm(join(dockerFolder(host), host, "run"), { recursive: true, force: true });
+  await endContainers(dockerDirectory(host));
+  await rm(join(dockerDirectory(host), host, "run"), { recursive: true, force: true });
 }
 
 /** The home routers lose their power too. Then the programs start in the order of their units, and Docker starts the containers. */
@@ -54,22 +54,22 @@ async function reboot(...hosts: string[]): Promise<void> {
     hosts.map(async (host) => {
       await powerOn(state, hostNamed(state, host));
       await sh(host, "weave launch");
-      await startDocker(lab, host, dockerFolder(host));
+      await startDocker(lab, host, dockerDirectory(host));
     }),
   );
 }
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), "weave-server-off-"));
+  directory = await mkdtemp(join(tmpdir(), "weave-server-off-"));
   await Promise.all([
-    makeBusyboxImage(folder),
+    makeBusyboxImage(directory),
     sh(server, "weave launch"),
-    ...homes.map((host) => startDocker(lab, host, dockerFolder(host))),
+    ...homes.map((host) => startDocker(lab, host, dockerDirectory(host))),
   ]);
   await Promise.all(
     homes.map(async (host) => {
       await sh(host, `weave join ${tokenIn(await sh(server, "weave invite"))}`);
-      await sh(host, `docker load --quiet --input ${folder}/busybox.tar`);
+      await sh(host, `docker load --quiet --input ${directory}/busybox.tar`);
     }),
   );
   const phrase = (await sh(server, "cat /var/lib/weave/recovery-phrase")).trim();
@@ -78,7 +78,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   for (const host of homes) await cutPower(host);
-  for (const path of [folder, ...homes.map(dockerFolder)]) await rm(path, { recursive: true, force: true });
+  for (const path of [directory, ...homes.map(dockerDirectory)]) await rm(path, { recursive: true, force: true });
 });
 
 test("idle homes find a container that starts after the server's end", async () => {

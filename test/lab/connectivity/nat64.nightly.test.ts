@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
 import { netnsOfName } from "../../../host/netns.ts";
 import { run } from "../../../host/run.ts";
-import { hostNamed, labFolder, readLab } from "../../../weave-cli/lab/state.ts";
+import { hostNamed, labDirectory, readLab } from "../../../weave-cli/lab/state.ts";
 import { counting, type LabProgram, meshLab } from "../support/mesh-lab.ts";
 import { scratchPods } from "../support/runtimes/scratch-pods.ts";
 import { eventually, stepsOn } from "../support/steps.ts";
@@ -20,7 +20,7 @@ const publicOf = (host: string) => `198.51.100.${host.slice(1)}`;
 /** With this length, an IPv4 address lies on both sides of the reserved byte (RFC 6052, 2.2). */
 const prefix = "2001:db8:64::/48";
 /** Lab hosts share /etc and /run with the machine, so the test writes its files here. */
-const files = labFolder(lab.name);
+const files = labDirectory(lab.name);
 const addresses = new Map<string, string>();
 let programs: string;
 let nameServer: LabProgram | undefined;

@@ -55,7 +55,7 @@ async function enrol(lab: ContainerLab, host: string, flags = ""): Promise<strin
 async function serve(lab: ContainerLab, host: string, name: string): Promise<Box> {
   const box = await lab.attach(host, `--name ${name}`);
   await lab.file("www/big", "x".repeat(fileBytes));
-  lab.start(box, "busybox", "httpd", "-f", "-h", `${lab.folder}/www`);
+  lab.start(box, "busybox", "httpd", "-f", "-h", `${lab.directory}/www`);
   return box;
 }
 

@@ -124,7 +124,7 @@ test("a container that joins more groups than bridge and router hold cuts no lis
 
 describe("real programs find those of their own network, and hear no other", () => {
   const avahi = `PATH=${unpacked}/usr/sbin:${unpacked}/usr/bin:$PATH
-    mount --bind ${lab.folder}/passwd /etc/passwd; mount --bind ${lab.folder}/group /etc/group; mount -t tmpfs tmpfs /run
+    mount --bind ${lab.directory}/passwd /etc/passwd; mount --bind ${lab.directory}/group /etc/group; mount -t tmpfs tmpfs /run
     export DBUS_SYSTEM_BUS_ADDRESS=unix:path=/run/bus
     dbus-daemon --session --fork --address=$DBUS_SYSTEM_BUS_ADDRESS
     avahi-daemon --no-drop-root --no-chroot --no-rlimits --file=${unpacked}/etc/avahi/avahi-daemon.conf &

@@ -184,7 +184,7 @@ test("a container whose name DNS cannot have is found by another one, which weav
 });
 
 test("a host finds containers through systemd-resolved without a command, also after that restarts", async () => {
-  const resolved = `${lab.folder}/resolved`;
+  const resolved = `${lab.directory}/resolved`;
   await mkdir(resolved);
   await run("sh", [here("../support/dns/resolved.sh"), "get", resolved], { timeoutMs: 120_000 });
   // The router finds resolvectl there.

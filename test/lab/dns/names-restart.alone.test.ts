@@ -17,7 +17,7 @@ import { dockerClient } from "../support/runtimes/docker-host.ts";
 import { busyboxImage, podman5Configure, podmanClear } from "../support/runtimes/podman-host.ts";
 
 const lab = containerLab({ hosts: 2 });
-const { folder } = lab;
+const { directory } = lab;
 /** The response of the host's name server for every name. */
 const outside = "192.0.2.80";
 const names = { mesh: "h2c1.weave.internal", outside: "example.org" };
@@ -76,14 +76,14 @@ const allWork = () => expect.poll(failuresNow, { timeout: 30_000 }).toEqual([]);
 
 beforeAll(async () => {
   const source = fileURLToPath(new URL("../support/dns/look-up.c", import.meta.url));
-  await run("gcc", ["-static", "-o", join(folder, "glibc"), source]);
-  await run("musl-gcc", ["-static", "-o", join(folder, "musl"), source]);
+  await run("gcc", ["-static", "-o", join(directory, "glibc"), source]);
+  await run("musl-gcc", ["-static", "-o", join(directory, "musl"), source]);
   await lab.startNameServer("h2", "10.99.0.2", outside);
   await lab.startDocker("h1", { release: 28, nameServer: "10.99.0.2" });
   const starts = new Map([["docker", `${dockerClient} run --network weave`]]);
   if (hasPodman) {
-    await podman5Configure(lab, "h1", folder);
-    await shell(`podman load -q -i ${folder}/busybox.tar; podman network create -d weave -o network=weave mesh`);
+    await podman5Configure(lab, "h1", directory);
+    await shell(`podman load -q -i ${directory}/busybox.tar; podman network create -d weave -o network=weave mesh`);
     starts.set("podman", "podman run --network mesh");
   }
   for (const [client, library, options] of [
@@ -91,7 +91,7 @@ beforeAll(async () => {
     ["glibc by TCP", "glibc", "use-vc"],
     ["musl", "musl", ""],
   ] as const) {
-    const asking = [join(folder, library), ...Object.values(names)];
+    const asking = [join(directory, library), ...Object.values(names)];
     const request = { lab: lab.name, member: "h1c1", command: "env", args: [`RES_OPTIONS=${options}`, ...asking] };
     const { command, args } = await withMeshDns(request);
     clients.set(`attach, ${client}`, lab.start("h1c1", command, ...args));

@@ -120,7 +120,7 @@ describe("a replica in a container", () => {
     await held.gets("echo");
     await stop();
     await probes.gets("steady");
-    const signalledMs = (await stat(join(lab.folder, name, "signalled"))).mtimeMs;
+    const signalledMs = (await stat(join(lab.directory, name, "signalled"))).mtimeMs;
     const draining = probes.since(signalledMs - 2_000).filter(({ atMs }) => atMs < signalledMs + drainSeconds * 1_000);
     const lastMs =
       maxOf(
@@ -135,8 +135,8 @@ describe("a replica in a container", () => {
 
   beforeAll(async () => {
     await lab.startDocker("h2");
-    await podman5Configure(lab, "h2", lab.folder);
-    await sh(`podman load -qi ${lab.folder}/busybox.tar; podman network create -d weave weave`);
+    await podman5Configure(lab, "h2", lab.directory);
+    await sh(`podman load -qi ${lab.directory}/busybox.tar; podman network create -d weave weave`);
     await serve("h1", "web", "steady");
     client = await lab.attach("h1");
   }, 600_000);
@@ -197,7 +197,7 @@ describe("a replica in a container", () => {
     try {
       await run("podman", "member", "--pod shop");
       await soon(() => states("h1", "web")).toBe("h1 ready, shop ready");
-      const modified = () => sh(`stat -c %y ${lab.folder}/h2/podman-5/images/libpod/db.sql`);
+      const modified = () => sh(`stat -c %y ${lab.directory}/h2/podman-5/images/libpod/db.sql`);
       const before = await modified();
       await sh("podman ps --all");
       expect(await modified()).toBe(before);

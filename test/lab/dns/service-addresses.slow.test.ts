@@ -166,7 +166,7 @@ test("a container that flushes its rules gets them back", async () => {
 test("a container whose kernel refuses the rules gets the replicas' own addresses, and the status says so", async () => {
   const pod = await lab.newPod();
   // No other program can change a table while its owner runs.
-  const input = `${lab.folder}/nft-input`;
+  const input = `${lab.directory}/nft-input`;
   const command = "add table ip weave_services { flags owner; }";
   const owner = lab.start(pod, "sh", "-c", `mkfifo ${input}; exec 0<>${input}; echo '${command}' >&0; exec nft -i`);
   await soon(() => lab.sh(pod, "nft list tables")).toContain("weave_services");

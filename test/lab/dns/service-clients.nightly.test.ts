@@ -70,8 +70,8 @@ describe.each([20, 28] as const)("Docker %i", (release) => {
 
   // This test comes last, because podman's set-up hides the lab's namespaces from the host.
   test("a container of podman, even after its restart", async () => {
-    await podman5Configure(lab, "h1", lab.folder);
-    await sh(`podman load -qi ${lab.folder}/busybox.tar; podman network create -d weave weave`);
+    await podman5Configure(lab, "h1", lab.directory);
+    await sh(`podman load -qi ${lab.directory}/busybox.tar; podman network create -d weave weave`);
     await sh(`podman create --name client --network weave ${busyboxImage} ${fetchWeb}`);
     for (const _ of ["start", "restart"]) expect(await sh("podman start -a client")).toMatch(viaServiceAddress);
   });

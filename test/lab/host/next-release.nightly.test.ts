@@ -24,7 +24,7 @@ const noTelnet = clusterPolicy("no-telnet", {
 
 beforeAll(async () => {
   releases.current = (await readLab(lab.name)).launchers?.["h1"] ?? "";
-  releases.next = installNextRelease(`${lab.folder}/next`);
+  releases.next = installNextRelease(`${lab.directory}/next`);
   const attach = (host: string, namespace: string, app: string) =>
     lab.attach(host, `--namespace ${namespace} --label app=${app}`);
   boxes = {
@@ -65,8 +65,8 @@ async function verdictOn(host: string, to: Box, from = boxes.client): Promise<st
 async function writeSample(): Promise<void> {
   const { members } = await lab.client("h1").call("GET /v1/members");
   const { router } = await lab.client("h1").call("GET /v1/status");
-  await lab.sh("h1", `cp ${router.stateDirectory}/weave.db* ${lab.folder}`);
-  using database = new DatabaseSync(`${lab.folder}/weave.db`);
+  await lab.sh("h1", `cp ${router.stateDirectory}/weave.db* ${lab.directory}`);
+  using database = new DatabaseSync(`${lab.directory}/weave.db`);
   const rows = database
     .prepare(
       "SELECT key, value FROM state WHERE key LIKE 'member%' OR key LIKE 'value/%' OR key LIKE 'ring/%' OR key LIKE 'ipam/%'",

@@ -20,7 +20,7 @@ function echoRequestsIn(snmp: string): number {
 
 beforeAll(async () => {
   await Promise.all([lxc.place(), lab.makeImage(), lab.sh("h1", "weave launch; weave network add back")]);
-  await lab.sh("h2", `cp ${lab.folder}/busybox.tar ${lxc.pathOf("root")}`);
+  await lab.sh("h2", `cp ${lab.directory}/busybox.tar ${lxc.pathOf("root")}`);
   far = await lab.attach("h1", "--name far");
   await lab.attach("h1", "--name far-back --network back");
 });

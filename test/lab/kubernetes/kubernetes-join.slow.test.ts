@@ -10,7 +10,7 @@ let cluster: SmallCluster;
 let controller: LabProgram;
 let third: LabProgram;
 
-const launch = (host: string) => cluster.startRouter(host, `--kubernetes=secondary --join=${lab.folder}/join`);
+const launch = (host: string) => cluster.startRouter(host, `--kubernetes=secondary --join=${lab.directory}/join`);
 const invite = async () =>
   cluster.setSecret(
     /--set join=(\S+)/.exec(await sh("h1", "weave invite --cluster=shop --address=10.99.0.1"))?.[1] ?? "",

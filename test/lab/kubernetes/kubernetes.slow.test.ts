@@ -22,7 +22,7 @@ let [pod1, pod2] = [] as unknown as [Box, Box];
 /** A verdict takes half a minute. */
 const soon = <Answer>(probe: () => Answer) => expect.poll(probe, { timeout: 90_000, interval: 500 });
 const statusOf = (host: string) => lab.client(host).call("GET /v1/status");
-const networkFileOf = (host: string) => `${lab.folder}/${host}/etc/cni/net.d/10-weave.conflist`;
+const networkFileOf = (host: string) => `${lab.directory}/${host}/etc/cni/net.d/10-weave.conflist`;
 const nodeOf = (host: string) => cluster.ask<Node>("GET", `/api/v1/nodes/${host}`);
 const isUnavailable = (host: string) =>
   soon(async () => (await nodeOf(host)).status?.conditions?.find(({ type }) => type === "NetworkUnavailable")?.status);
@@ -134,9 +134,9 @@ test("beside another pod network the agent enrols its node and installs the plug
   await lab.lab("kill", "h1");
   // A node keeps its role, so this one starts afresh.
   await lab.sh("h1", "weave reset --force");
-  await rm(`${lab.folder}/h1`, { recursive: true });
+  await rm(`${lab.directory}/h1`, { recursive: true });
   await cluster.ask("PATCH", "/api/v1/nodes/h1/status", { metadata: { annotations: { "weave/router-key": "" } } });
   await startRouter("h1", "secondary");
   await soon(() => routers["h1"]?.stderr()).toContain("router-admitted");
-  expect([`${lab.folder}/h1/opt/cni/bin/weave-net`, networkFileOf("h1")].map(existsSync)).toEqual([true, false]);
+  expect([`${lab.directory}/h1/opt/cni/bin/weave-net`, networkFileOf("h1")].map(existsSync)).toEqual([true, false]);
 });

@@ -54,7 +54,7 @@ test("the pod does not take the host over after weave stop, or with another stat
   // Without the elements of sets, because the kernel adds and expires those of rate limits and flows by itself.
   const snapshot = () => sh("h2", "sha256sum /var/lib/weave/*; nft --stateless --terse list ruleset; ip -brief link");
   const before = await snapshot();
-  for (const flags of [`--join=${token}`, `--join=${token} --state-dir=${lab.folder}/other-state`]) {
+  for (const flags of [`--join=${token}`, `--join=${token} --state-dir=${lab.directory}/other-state`]) {
     await expectRefusal("h2", `${flags} --kubernetes=secondary`, hostIsNoNode);
     const agent = await cluster.startRouter("h2", `${flags} --kubernetes=primary`, "beside-host");
     await soon(agent.stderr).toContain("API_UNREACHABLE");

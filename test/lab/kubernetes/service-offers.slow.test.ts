@@ -145,7 +145,7 @@ test("containers and the host find a Service's name, the cluster gets no other n
   expect(await sh("h1", `weave trace early ${name}:80`)).toContain(`(${services.h3} by the route of`);
   const [script, resolved] = [
     fileURLToPath(new URL("../support/dns/resolved.sh", import.meta.url)),
-    `${lab.folder}/resolved`,
+    `${lab.directory}/resolved`,
   ];
   await run("sh", ["-ec", 'mkdir "$1"; sh "$0" get "$1"', script, resolved], { timeoutMs: 120_000 });
   // The router finds resolvectl there.

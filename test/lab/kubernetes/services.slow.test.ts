@@ -59,7 +59,7 @@ beforeAll(async () => {
 });
 
 test("IPv6: a pod and its node reach Services, and a pod reaches a pod by the port of a third node", async () => {
-  for (const pod of [near, far]) lab.start(pod, "busybox", "httpd", "-f", "-p", "8006", "-h", lab.folder);
+  for (const pod of [near, far]) lab.start(pod, "busybox", "httpd", "-f", "-p", "8006", "-h", lab.directory);
   await lab.file("index.html", "hello");
   const own = `nat hook output priority -100; ip6 daddr fd96::2 dnat to ${near.ipv6}`;
   await translate(

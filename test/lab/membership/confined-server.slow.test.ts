@@ -7,7 +7,7 @@ import { cp, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { anyStatus, run } from "../../../host/run.ts";
-import { labFolder } from "../../../weave-cli/lab/state.ts";
+import { labDirectory } from "../../../weave-cli/lab/state.ts";
 import { sendDatagram } from "../support/attacks/forged-datagram.ts";
 import { networkPolicy, selecting } from "../support/container-lab.ts";
 import { meshLab, trustedUnderlay, until } from "../support/mesh-lab.ts";
@@ -19,7 +19,7 @@ const lab = meshLab({ hosts: 3, words: [trustedUnderlay] });
 const site = siteOf(lab, ["198.51.100.7"]);
 const newPod = scratchPods();
 const [vps, home, office] = ["h1", "h2", "h3"] as const;
-const stateOfVps = () => join(labFolder(lab.name), vps, "state");
+const stateOfVps = () => join(labDirectory(lab.name), vps, "state");
 const weave = (host: string, ...words: string[]) => lab.ok(host, "weave", ...words);
 const policy = networkPolicy("shop/db", {
   ...selecting("db"),

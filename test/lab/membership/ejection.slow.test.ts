@@ -6,7 +6,7 @@
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { labFolder } from "../../../weave-cli/lab/state.ts";
+import { labDirectory } from "../../../weave-cli/lab/state.ts";
 import { arrives, reach, shutOut } from "../support/attacks/intrusion.ts";
 import { meshLab, until } from "../support/mesh-lab.ts";
 import { stepsOn } from "../support/steps.ts";
@@ -17,7 +17,7 @@ const addresses = new Map<string, string>();
 const lab = { ...base, address: (container: string) => addresses.get(container) ?? base.address(container) };
 const members = ["h1", "h2", "h3"];
 const theirContainers = members.map((host) => `${host}c1`);
-const backup = join(labFolder(lab.name), "h4/backup");
+const backup = join(labDirectory(lab.name), "h4/backup");
 const { weave, tries, statusOf, stateOf, restart, replaceState } = stepsOn(lab);
 const h4 = { id: "", token: "", container: "" };
 

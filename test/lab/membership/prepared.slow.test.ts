@@ -10,7 +10,7 @@ const lab = containerLab({ hosts: 3, bare: {} });
 const { weave, tries, sh, statusOf, membersOn, replaceState } = stepsOn(lab);
 const token = "/etc/weave/token";
 const scratch = mkdtempSync(`${tmpdir()}/prepared`);
-const folder = `${scratch}/mesh`;
+const directory = `${scratch}/mesh`;
 /** The capability only lets this user read the lab's `weave`. */
 const asNobody =
   "setpriv --reuid=65534 --regid=65534 --clear-groups --inh-caps=+dac_read_search --ambient-caps=+dac_read_search";
@@ -27,17 +27,17 @@ async function join(host: string): Promise<string> {
 }
 
 test("a user without root or a router prepares a mesh, and no secret is printed or overwritten", async () => {
-  const command = `${asNobody} weave prepare --network jobs --json ${folder} ${admins.join(" ")}`;
+  const command = `${asNobody} weave prepare --network jobs --json ${directory} ${admins.join(" ")}`;
   chmodSync(scratch, 0o777);
   const output = await sh("h3", command);
   expect(JSON.parse(output)).toMatchObject({ admins: [{ name: "h1" }, { name: "h2" }], workers: { uses: 20 } });
-  expect(await sh("h3", `cd ${folder}; stat -c '%a %n' . *`)).toBe(
+  expect(await sh("h3", `cd ${directory}; stat -c '%a %n' . *`)).toBe(
     "700 .\n600 h1.admin\n600 h2.admin\n600 recovery-phrase\n600 workers.token\n",
   );
   for (const [host, file] of Object.entries({ h1: "h1.admin", h2: "h2.admin", h3: "workers.token" }))
-    secrets.set(host, (await sh("h3", `cat ${folder}/${file}`)).trim());
+    secrets.set(host, (await sh("h3", `cat ${directory}/${file}`)).trim());
   for (const secret of secrets.values()) expect(output).not.toContain(secret);
-  expect(await tries("h3", "prepare", folder, ...admins)).toMatchObject(failure(2, "it exists"));
+  expect(await tries("h3", "prepare", directory, ...admins)).toMatchObject(failure(2, "it exists"));
   expect(await tries("h1", "join", secrets.get("h1") as string)).toMatchObject(failure(2, "command line"));
 });
 
@@ -60,7 +60,7 @@ test("a worker reaches an admin's container on the prepared network, and cannot 
   await Promise.all([lab.reaches(worker, server.address), lab.reaches("h1", hidden.address)]);
   for (const sender of [worker, "h3"]) expect(await lab.pings(sender, hidden.address)).toBe(false);
   await expect(lab.attach("h3", "--network weave")).rejects.toThrow("cannot use network weave");
-  expect(await tries("h3", "prepare", "--network=a/b", `${folder}2`, ...admins)).toMatchObject(failure(2, "a/b"));
+  expect(await tries("h3", "prepare", "--network=a/b", `${directory}2`, ...admins)).toMatchObject(failure(2, "a/b"));
   await weave("h1", "network", "add", "later");
 });
 

@@ -5,8 +5,8 @@ import { egressLab, withPrograms } from "../support/policy/egress-lab.ts";
 import { dockerClient } from "../support/runtimes/docker-host.ts";
 
 const lab = egressLab();
-const { sh, folder } = lab;
-const mounts = `${withPrograms} -v ${folder}/clients:/clients:ro -v /etc/alternatives:/etc/alternatives:ro $(for java in /etc/java-*; do echo -v $java:$java:ro; done)`;
+const { sh, directory } = lab;
+const mounts = `${withPrograms} -v ${directory}/clients:/clients:ro -v /etc/alternatives:/etc/alternatives:ro $(for java in /etc/java-*; do echo -v $java:$java:ro; done)`;
 const common = `--network weave -e PATH=/usr/bin:/bin -e HOME=/tmp -w /tmp ${mounts}`;
 const start = (name: string, flags: string) => sh("h1", `docker run -d --name ${name} ${common} ${flags} busybox`);
 
@@ -76,7 +76,7 @@ beforeAll(async () => {
   await lab.file("made/deb/opt/demo", "installed by apt\n");
   await lab.file("www/debian/Packages", `${control}Filename: ./demo.deb\n`);
   await lab.file("clients/apt.sh", apt);
-  const script = `cd ${folder}/made
+  const script = `cd ${directory}/made
     python3 -m zipfile -c ../www/demo-1.0-py3-none-any.whl demo-1.0.dist-info
     dpkg-deb --build deb ../www/debian/demo.deb
     printf 'Size: %s\\nSHA256: %s\\n' $(stat -c %s ../www/debian/demo.deb) $(sha256sum <../www/debian/demo.deb | cut -c-64) >>../www/debian/Packages

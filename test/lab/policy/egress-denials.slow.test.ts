@@ -200,7 +200,7 @@ describe.each(isFull ? ([20, 28, 29] as const) : ([20, 28] as const))("Docker %i
   });
 
   test("a job reaches the containers of its own Docker, and they reach only its list", async () => {
-    const mounts = `-v /etc/alternatives:/etc/alternatives:ro -v ${lab.folder}/busybox.tar:/busybox.tar:ro`;
+    const mounts = `-v /etc/alternatives:/etc/alternatives:ro -v ${lab.directory}/busybox.tar:/busybox.tar:ro`;
     await run(
       "job",
       `${release < 28 ? privileges : "--privileged"} -l weave.egress=api.example.com,a.example.org ${mounts}`,
@@ -235,9 +235,9 @@ describe("podman", () => {
   beforeAll(async () => {
     // Otherwise a container gets no default route for IPv6.
     await lab.sh("h1", "sysctl -qw net.ipv6.conf.all.forwarding=1");
-    await giveOwnRun(lab, "h1", lab.folder);
-    await Promise.all([podman5Configure(lab, "h1", lab.folder), lab.makeImage()]);
-    await lab.sh("h1", `podman load -qi ${lab.folder}/busybox.tar; podman network create -d weave --ipv6 weave`);
+    await giveOwnRun(lab, "h1", lab.directory);
+    await Promise.all([podman5Configure(lab, "h1", lab.directory), lab.makeImage()]);
+    await lab.sh("h1", `podman load -qi ${lab.directory}/busybox.tar; podman network create -d weave --ipv6 weave`);
   });
   afterAll(() => podmanClear(lab, "h1"));
 });

@@ -10,7 +10,7 @@ import { expectShown, type Typist } from "../support/shown-output.ts";
 const lab = egressLab();
 const { sh } = lab;
 const search = "--dns-search corp.test --dns-search lab.test";
-const flags = `${withPrograms} -v ${lab.folder}/resolvers:/resolvers:ro`;
+const flags = `${withPrograms} -v ${lab.directory}/resolvers:/resolvers:ro`;
 const start = (name: string, more: string, network = "weave") =>
   sh("h1", `docker run -d --name ${name} --network ${network} ${flags} ${more} busybox`);
 const curl = (url: string) => `/usr/bin/curl -sS --noproxy '*' -m 20 ${url}`;
@@ -22,8 +22,8 @@ const remediesFor = async (name: string) => remediesIn(await sh("h1", `weave flo
 beforeAll(async () => {
   await lab.file("resolvers/README", "");
   const source = join(import.meta.dirname, "../support/dns/resolve.c");
-  await run("musl-gcc", ["-static", "-o", join(lab.folder, "resolvers/musl"), source]);
-  await run("gcc", ["-o", join(lab.folder, "resolvers/glibc"), source]);
+  await run("musl-gcc", ["-static", "-o", join(lab.directory, "resolvers/musl"), source]);
+  await run("gcc", ["-o", join(lab.directory, "resolvers/glibc"), source]);
   await lab.startDocker("h1", { nameServer });
 });
 

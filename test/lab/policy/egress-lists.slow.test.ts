@@ -12,7 +12,7 @@ function journeyOn(lab: ReturnType<typeof egressLab>, runtime: "docker" | "podma
   const createNetwork = (name: string, list: string) =>
     `${runtime} network create -d weave ${isDocker ? "--ipam-driver weave" : ""} --label 'weave.egress=${list}' ${name}`;
   const run = (name: string, flags: string) =>
-    `${runtime} run -d --name ${name} ${isDocker ? "--restart always" : ""} ${flags} ${withPrograms} -v ${lab.folder}/www:/www ${image} httpd -f -h /www`;
+    `${runtime} run -d --name ${name} ${isDocker ? "--restart always" : ""} ${flags} ${withPrograms} -v ${lab.directory}/www:/www ${image} httpd -f -h /www`;
   const remove = (names: string) => sh("h1", `${runtime} rm -f ${isDocker ? "" : "-t0"} ${names}`);
   const gets = async (container: string, url: string, seconds: number) =>
     (await attempt("h1", `${runtime} exec ${container} /usr/bin/curl -sg --noproxy '*' -m ${seconds} ${url}`))
@@ -48,7 +48,7 @@ function journeyOn(lab: ReturnType<typeof egressLab>, runtime: "docker" | "podma
   test("it does not open the network's containers on another host, which it does not bind", async () => {
     await lab.settled("h1", "h2");
     const far = await lab.attach("h2", "--network jobs --name far");
-    lab.start(far, "busybox", "httpd", "-f", "-h", `${lab.folder}/www`);
+    lab.start(far, "busybox", "httpd", "-f", "-h", `${lab.directory}/www`);
     await lab.settled("h1", "h2");
     await expectReach("job", [], ["far"]);
     expect(await says("h1", "weave trace job far:80")).toContain("weave egress add --network jobs far:80");
@@ -126,7 +126,7 @@ describe.each(isFull ? ([20, 28, 29] as const) : ([20, 28] as const))("Docker %i
 
   test("edits persist across a reboot, and end with their container or network", async () => {
     await lab.reboot();
-    await sh("h1", `rm ${lab.folder}/start-*`);
+    await sh("h1", `rm ${lab.directory}/start-*`);
     await lab.startDockerWithStub(release);
     await sh("h1", "weave status --ready --wait 100s");
     await soon(() => gets("agent", "db", 2)).toBe(true);
@@ -145,9 +145,9 @@ describe("podman", () => {
   const lab = egressLab();
   const { sh } = lab;
   beforeAll(async () => {
-    await giveOwnRun(lab, "h1", lab.folder);
-    await Promise.all([podman5Configure(lab, "h1", lab.folder), lab.makeImage()]);
-    await sh("h1", `podman load -qi ${lab.folder}/busybox.tar; podman network create -d weave weave`);
+    await giveOwnRun(lab, "h1", lab.directory);
+    await Promise.all([podman5Configure(lab, "h1", lab.directory), lab.makeImage()]);
+    await sh("h1", `podman load -qi ${lab.directory}/busybox.tar; podman network create -d weave weave`);
   });
   afterAll(() => podmanClear(lab, "h1"));
   const { createNetwork, run, remove, expectReach } = journeyOn(lab, "podman");

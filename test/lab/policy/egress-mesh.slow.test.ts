@@ -14,7 +14,7 @@ const mesh = "--network ci --mesh";
 /** The container `job1` runs on h1, and `job2` on h2. */
 const jobOn = (host: string) => host.replace("h", "job");
 const run = (host: string, name: string, flags: string) =>
-  sh(host, `docker run -d --name ${name} ${flags} -v ${lab.folder}/www:/www:ro busybox httpd -f -h /www`);
+  sh(host, `docker run -d --name ${name} ${flags} -v ${lab.directory}/www:/www:ro busybox httpd -f -h /www`);
 const gets = async (host: string, url: string, container = jobOn(host)) =>
   (await attempt(host, `docker exec ${container} timeout 10 wget -qO- ${url}`)).stdout === "hello\n";
 const onBoth = (url: string) => Promise.all(hosts.map((host) => gets(host, url)));
@@ -59,7 +59,9 @@ test("weave diff lists the recorded connections that a new list would deny, also
 });
 
 test("the list binds the running containers of both hosts, which still reach each other by name", async () => {
-  expect(await sh("h1", `weave apply -f ${lab.folder}/mesh.yaml`)).toMatch(/denies 3 of.*enforced on 2 of 2 hosts$/s);
+  expect(await sh("h1", `weave apply -f ${lab.directory}/mesh.yaml`)).toMatch(
+    /denies 3 of.*enforced on 2 of 2 hosts$/s,
+  );
   for (const host of hosts) await expectRestricted(host);
   expect(await onBoth("api.example.com")).toEqual([true, true]);
   expect(await onBoth("api.example.com:81")).toEqual([false, false]);
@@ -126,7 +128,7 @@ test("the list outlasts its network, even if a member creates that again with a 
 test("the list holds from the first instruction after a reboot, while the admin is offline", async () => {
   await labKill(lab.name, "h1", "host");
   await lab.reboot("h2");
-  await sh("h2", `rm ${lab.folder}/start-*`);
+  await sh("h2", `rm ${lab.directory}/start-*`);
   await lab.startDockerWithStub(release, "h2");
   await soon(() => lab.resolverAtStartOn("h2", "job2")).toBe("shut");
   await soon(() => gets("h2", "api.example.com")).toBe(true);

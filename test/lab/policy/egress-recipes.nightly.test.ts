@@ -38,7 +38,7 @@ beforeAll(async () => {
   const rules = `ip daddr ${forbidden.ipv4} reject; ip6 daddr ${forbidden.ipv6} reject`;
   await lab.sh("h1", `nft 'table inet updates { chain output { type filter hook output priority 0; ${rules}; }; }'`);
   // The tools must find the host's Docker client first, and must write nothing into the real home directory.
-  const home = join(lab.folder, "home");
+  const home = join(lab.directory, "home");
   await lab.sh(
     "h1",
     `mkdir -p ${home}/bin; ln -s /usr/bin/docker ${home}/bin; ln -s ${process.execPath} ${home}/bin/node`,

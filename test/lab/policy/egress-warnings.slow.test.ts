@@ -82,8 +82,8 @@ function testWarnings(lab: ReturnType<typeof egressLab>, runtime: "docker" | "po
   });
 
   test("a mounted socket and a listed proxy are reported for restricted containers, without the password", async () => {
-    await sh("h1", `touch ${lab.folder}/${runtime}.sock`);
-    const flags = `-d -v ${lab.folder}/${runtime}.sock:/socket:ro -e https_proxy=http://me:hunter2@api.example.com:81`;
+    await sh("h1", `touch ${lab.directory}/${runtime}.sock`);
+    const flags = `-d -v ${lab.directory}/${runtime}.sock:/socket:ro -e https_proxy=http://me:hunter2@api.example.com:81`;
     await run("unrestricted", `${flags} --network weave`);
     await run("agent", `${flags} --network weave ${label}`);
     await run("sidecar", `${flags} --network container:db`);
@@ -151,9 +151,9 @@ describe.each(isFull ? ([20, 28, 29] as const) : [chooseRelease(28)])("Docker %i
 describe("podman", () => {
   const lab = egressLab();
   beforeAll(async () => {
-    await giveOwnRun(lab, "h1", lab.folder);
-    await Promise.all([podman5Configure(lab, "h1", lab.folder), lab.makeImage()]);
-    await lab.sh("h1", `podman load -qi ${lab.folder}/busybox.tar; podman network create -d weave weave`);
+    await giveOwnRun(lab, "h1", lab.directory);
+    await Promise.all([podman5Configure(lab, "h1", lab.directory), lab.makeImage()]);
+    await lab.sh("h1", `podman load -qi ${lab.directory}/busybox.tar; podman network create -d weave weave`);
   });
   afterAll(() => podmanClear(lab, "h1"));
   testWarnings(lab, "podman");

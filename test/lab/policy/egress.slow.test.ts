@@ -39,7 +39,7 @@ function journeyOn(lab: ReturnType<typeof egressLab>, runtime: string) {
   let sniffers: readonly LabProgram[] = [];
 
   const serve = async (box: Box) => {
-    lab.start(box, "busybox", "httpd", "-f", "-h", `${lab.folder}/www`);
+    lab.start(box, "busybox", "httpd", "-f", "-h", `${lab.directory}/www`);
     return box;
   };
   async function attachOthers(suffix = ""): Promise<void> {
@@ -79,7 +79,7 @@ function journeyOn(lab: ReturnType<typeof egressLab>, runtime: string) {
     test("it reaches its names and containers, and nothing else", async () => {
       for (const url of ["api.example.com", "a.b.example.org:81", "many.example.org", "db", db.address, `[${db.ipv6}]`])
         expect(await gets(url), url).toBe(true);
-      lab.start("h1", "busybox", "httpd", "-f", "-p", "81", "-h", `${lab.folder}/www`);
+      lab.start("h1", "busybox", "httpd", "-f", "-p", "81", "-h", `${lab.directory}/www`);
       await soon(() => sh("h1", `curl -s --noproxy '*' ${hostAddresses[0]}:81`)).toBe("hello");
       const rebound = [forbidden.lan, others[0]?.address, `${hostAddresses[0]}`].map(
         (to = "") => `to-${to.replaceAll(".", "-")}.example.org`,
@@ -251,14 +251,14 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
     await sh("h1", "docker create --name late --network weave -l weave.egress= busybox");
     await lab.file("hold", "");
     const starting = says("h1", "docker start late");
-    await soon(() => existsSync(`${lab.folder}/held`)).toBe(true);
+    await soon(() => existsSync(`${lab.directory}/held`)).toBe(true);
     await labKill(lab.name, "h1", "router");
     // The router may not have found the egress interface yet, so its hold must not expire.
     if (release < 28)
       expect(await sh("h1", "nft list set bridge weave held.held")).toMatch(/elements = { host, [a-z,\s]+}/);
-    await rm(`${lab.folder}/hold`);
+    await rm(`${lab.directory}/hold`);
     // Docker repeats its calls to the plugin.
-    await soon(() => says("h1", `cat ${lab.folder}/h1/log`)).toMatch(/Unable to connect to plugin/i);
+    await soon(() => says("h1", `cat ${lab.directory}/h1/log`)).toMatch(/Unable to connect to plugin/i);
     // Its last attempt is after 15 seconds, and a router on a busy machine can take longer to start.
     await sh("h1", "kill -STOP $(cat /run/docker.pid)");
     try {
@@ -282,7 +282,7 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
       await sh("h1", "docker network connect bridge both");
       await lab.setDeferredStarts(value);
       await lab.reboot();
-      await sh("h1", `rm ${lab.folder}/start-*`);
+      await sh("h1", `rm ${lab.directory}/start-*`);
       await lab.startDockerWithStub(release);
       await sh("h1", "weave status --ready --wait 100s");
       await soon(() => Promise.all(["job", "plain"].map(lab.resolverAtStart))).toEqual(["shut", "open"]);
@@ -303,9 +303,9 @@ describe("podman", () => {
   beforeAll(async () => {
     // Otherwise a container gets no default route for IPv6.
     await sh("h1", "sysctl -qw net.ipv6.conf.all.forwarding=1");
-    await giveOwnRun(lab, "h1", lab.folder);
-    await Promise.all([podman5Configure(lab, "h1", lab.folder), lab.makeImage()]);
-    await sh("h1", `podman load -qi ${lab.folder}/busybox.tar; podman network create -d weave --ipv6 weave`);
+    await giveOwnRun(lab, "h1", lab.directory);
+    await Promise.all([podman5Configure(lab, "h1", lab.directory), lab.makeImage()]);
+    await sh("h1", `podman load -qi ${lab.directory}/busybox.tar; podman network create -d weave --ipv6 weave`);
     const flags = `--cap-add NET_RAW '${label.replace(" ", "=")}' ${withPrograms}`;
     await sh("h1", `podman run -d --name job --network weave ${flags} ${busyboxImage}`);
   });

@@ -317,11 +317,11 @@ test("a host whose state is restored while no other router runs keeps the newer 
     await sh("h1", script);
     await labStart(lab.name, "h1");
   };
-  await whileStopped(`cp -a ${state}/weave.db* ${lab.folder}`);
+  await whileStopped(`cp -a ${state}/weave.db* ${lab.directory}`);
   await lab.reaches("h1", db.address);
   await lab.apply(onlyWeb);
   for (const host of ["h2", "h3"]) await labKill(lab.name, host, "router");
-  await whileStopped(`rm ${state}/weave.db*; cp -a ${lab.folder}/weave.db* ${state}`);
+  await whileStopped(`rm ${state}/weave.db*; cp -a ${lab.directory}/weave.db* ${state}`);
   const { policies } = await lab.client("h1").call("GET /v1/policy");
   expect([policies.map(({ pods }) => pods.length), await pings("h1", db.address)]).toEqual([[1], false]);
   await labStart(lab.name, "h2");

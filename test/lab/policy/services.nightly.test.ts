@@ -50,7 +50,7 @@ async function attach(host: string, name: string, flags: string): Promise<Box> {
 async function serve(host: string, name: string, flags: string): Promise<Box> {
   const box = await attach(host, name, flags);
   await lab.file(`${name}/index.html`, name);
-  lab.start(box, "busybox", "httpd", "-f", "-h", `${lab.folder}/${name}`);
+  lab.start(box, "busybox", "httpd", "-f", "-h", `${lab.directory}/${name}`);
   const isServing = async () => (await says(box, "ss -Htln")).includes(":80 ");
   await until(isServing, { what: `the server of ${name}` });
   return box;
@@ -140,7 +140,7 @@ test("flows name the service and its replicas, and the suggested policies keep t
   await soon(() => outputOf("flows web")).toMatch(/client +blue \(service web\) +tcp\/80/);
   expect(await outputOf("flows web")).not.toMatch(/247\.67|feed/);
   await soon(() => outputOf("flows --all-hosts web")).toMatch(/client \(h1\) +green \(h3, service web\) +tcp\/80 +yes/);
-  const file = `${lab.folder}/suggested.yaml`;
+  const file = `${lab.directory}/suggested.yaml`;
   const suggested = await sh("h1", `weave policy suggest | tee ${file}`);
   expect(suggested).not.toContain("247.67");
   await sh("h1", `weave apply -f ${file}`);

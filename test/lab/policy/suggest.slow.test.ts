@@ -31,7 +31,7 @@ networks:
   default: { name: weave, external: true }
 `;
 
-const inFolder = (script: string) => `cd ${lab.folder}/shop; ${script}`;
+const inDirectory = (script: string) => `cd ${lab.directory}/shop; ${script}`;
 const containerOf = (service: string) =>
   `$(docker ps -q --filter label=com.docker.compose.service=${service} --filter label=com.docker.compose.project=shop)`;
 const addresses = () => Promise.all(services.map((name) => lab.known("h1", name)));
@@ -40,7 +40,7 @@ const addresses = () => Promise.all(services.map((name) => lab.known("h1", name)
 async function deploy(release: number): Promise<void> {
   const up = (host: string) => {
     const own = services.filter((name) => hostOf[name] === host).join(" ");
-    return sh(host, inFolder(`RELEASE=${release} /usr/bin/docker-compose up -d -t 0 --force-recreate ${own}`));
+    return sh(host, inDirectory(`RELEASE=${release} /usr/bin/docker-compose up -d -t 0 --force-recreate ${own}`));
   };
   await Promise.all(hosts.map(up));
   for (const name of services)
@@ -88,20 +88,20 @@ test("the suggestion and the dry run print what the guide shows", async () => {
   await soon(() => visits(8_080)).toBe(true);
   // Neither a ping nor an attempt at a closed port may open anything.
   await sh("h1", `docker exec ${containerOf("web")} sh -c 'ping -c1 -W20 db; ! wget -qO- db:22'`);
-  const suggested = async () => sh("h1", inFolder("weave policy suggest shop >shop.yaml; cat shop.yaml"));
+  const suggested = async () => sh("h1", inDirectory("weave policy suggest shop >shop.yaml; cat shop.yaml"));
   await expectShown("suggest", "h1# cat shop.yaml", async () => asInGuide(await suggested()), { timeoutMs: 60_000 });
   for (const host of hosts) expect(await suggested()).toMatch(new RegExp(`^# .*${host}.* watched for \\d`, "m"));
 
-  expect(await lab.says("h1", inFolder("weave apply --dry-run -f shop.yaml"))).toMatch(/would deny 1 of.* icmp /s);
-  const tried = await attempt("h1", inFolder("sed s/5432/5433/ shop.yaml | weave apply --dry-run -f -"));
+  expect(await lab.says("h1", inDirectory("weave apply --dry-run -f shop.yaml"))).toMatch(/would deny 1 of.* icmp /s);
+  const tried = await attempt("h1", inDirectory("sed s/5432/5433/ shop.yaml | weave apply --dry-run -f -"));
   expect(tried.status).toBe(1);
   await expectShown("suggest", "h1# weave", async () => asInGuide(tried.stdout), { varying });
   expect((await lab.client("h1").call("GET /v1/policy")).policies).toEqual([]);
 });
 
 test("after apply, new containers make each connection that was seen, and no other", async () => {
-  expect(await sh("h1", inFolder("weave apply -f shop.yaml"))).toMatch(/the change denies 1 of.* icmp /s);
-  const label = /weave\.egress=(\S+)/.exec(await sh("h1", inFolder("cat shop.yaml")))?.[1];
+  expect(await sh("h1", inDirectory("weave apply -f shop.yaml"))).toMatch(/the change denies 1 of.* icmp /s);
+  const label = /weave\.egress=(\S+)/.exec(await sh("h1", inDirectory("cat shop.yaml")))?.[1];
   expect(label).toBe("db:5432,api.example.com:80");
   const before = await addresses();
   await deploy(2);
@@ -125,13 +125,15 @@ test("after apply, new containers make each connection that was seen, and no oth
 
   // The refused attempts change no rule.
   const rules = (text: string) => text.split("\n").filter((line) => !line.startsWith("#"));
-  expect(rules(await sh("h1", "weave policy suggest shop"))).toEqual(rules(await sh("h1", inFolder("cat shop.yaml"))));
+  expect(rules(await sh("h1", "weave policy suggest shop"))).toEqual(
+    rules(await sh("h1", inDirectory("cat shop.yaml"))),
+  );
 });
 
 test("a host that does not answer is named, the exit status says so, and the output is still a valid file", async () => {
   expect((await attempt("h1", "weave policy suggest shoq")).status).toBe(4);
   await sh("h3", "weave stop");
-  const { status, stdout, stderr } = await attempt("h1", inFolder("weave policy suggest shop"));
+  const { status, stdout, stderr } = await attempt("h1", inDirectory("weave policy suggest shop"));
   expect([status, stderr]).toEqual([6, expect.stringContaining("h3 did not answer")]);
   expect(stdout).toMatch(/^# INCOMPLETE: h3 did not answer/m);
   const applied = await sh("h1", `weave apply -f ${await lab.file("partial.yaml", stdout)}`);

@@ -35,16 +35,16 @@ function block(text: string): string {
 function upstreamOf(lab: MeshLab, hosts: readonly string[]) {
   const site = siteOf(lab);
   const birds: LabProgram[] = [];
-  let folder = "";
+  let directory = "";
   let behind: ScratchNamespace;
 
-  const socketOf = (name: string) => join(folder, name, "socket");
+  const socketOf = (name: string) => join(directory, name, "socket");
   const moved = (text: string, name: string) =>
-    text.replaceAll("/etc/bird", join(folder, name)).replace("birdc", `${birdc} -s ${socketOf(name)}`);
+    text.replaceAll("/etc/bird", join(directory, name)).replace("birdc", `${birdc} -s ${socketOf(name)}`);
   const runScript = (host: string) => lab.exec(host, "sh", "-c", moved(block("#!/bin/sh"), host));
 
   async function startBird(name: string, netns: string, configuration: string): Promise<void> {
-    const file = join(folder, name, "bird.conf");
+    const file = join(directory, name, "bird.conf");
     await writeFile(file, moved(configuration, name));
     await run(bird, ["-p", "-c", file]);
     birds.push(programOf(spawn("nsenter", [`--net=${netns}`, bird, "-f", "-c", file, "-s", socketOf(name)]), "bird"));
@@ -52,8 +52,8 @@ function upstreamOf(lab: MeshLab, hosts: readonly string[]) {
   }
 
   beforeAll(async () => {
-    folder = await mkdtemp(join(tmpdir(), "weave-bgp-"));
-    for (const name of ["upstream", ...hosts]) await mkdir(join(folder, name));
+    directory = await mkdtemp(join(tmpdir(), "weave-bgp-"));
+    for (const name of ["upstream", ...hosts]) await mkdir(join(directory, name));
     behind = await scratchNamespace("behind");
     const link = `link add behind type veth peer name eth0 netns ${behind.name}`;
     await ipBatch([link, "address add 192.168.9.1/24 dev behind", "link set dev behind up"], site.netns());
@@ -80,7 +80,7 @@ function upstreamOf(lab: MeshLab, hosts: readonly string[]) {
   afterAll(async () => {
     await Promise.all(birds.map((one) => one.stop("SIGKILL")));
     await behind[Symbol.asyncDispose]();
-    await rm(folder, { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   });
 
   const seenAs = async (target: string) =>

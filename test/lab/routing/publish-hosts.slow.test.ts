@@ -14,7 +14,7 @@ import { programOf } from "../support/mesh-lab.ts";
 import { machine, siteAddressOf, siteOf } from "../support/topologies/site.ts";
 
 const lab = containerLab({ hosts: 3, containers: 0, ipv6: true, words: ["--nat=h2=port-restricted"] });
-const { sh, says, folder } = lab;
+const { sh, says, directory } = lab;
 const [vps, home, second] = ["h1", "h2", "h3"] as const;
 const [client, server, secondServer] = ["198.51.100.7", "203.0.113.10", "203.0.113.20"];
 const [client6, stranger6, server6, router6] = ["2001:db8:7::7", "2001:db8:7::8", "2001:db8:5::1", "2001:db8:5::a"];
@@ -42,7 +42,7 @@ const serverScript = `const name = process.argv[2], text = (address) => name + "
   require("node:http")
     .createServer(({ url, socket }, response) => response.end(url === "/big" ? "x".repeat(300000) : text(socket.remoteAddress)))
     .listen(80);`;
-const serving = (name: string) => `${process.execPath} ${folder}/server.cjs ${name}`;
+const serving = (name: string) => `${process.execPath} ${directory}/server.cjs ${name}`;
 const start = (host: string, name: string, flags: string) =>
   sh(host, `docker run -d --init --name ${name} -v /:/host ${flags} busybox chroot /host ${serving(name)}`);
 const inDocker = (host: string, name: string, script: string) =>

@@ -8,7 +8,7 @@ import { containerLab, soon } from "../support/container-lab.ts";
 import { netnsOf } from "../support/datapath/fast-path-lab.ts";
 
 const lab = containerLab({ hosts: 2, containers: 0, ipv6: true });
-const { sh, says, folder } = lab;
+const { sh, says, directory } = lab;
 const families = [
   { ip: "ip", gateway: "203.0.113.1", own: ["203.0.113.10", "203.0.113.11"], length: 24, client: "198.51.100.7" },
   {
@@ -44,7 +44,7 @@ async function inCloud(script: string): Promise<string> {
   if (status !== 0) throw new Error(`${script}: ${stderr}`);
   return stdout.trim();
 }
-const call = (...calls: string[]) => inCloud(`python3 ${folder}/client.py ${calls.join(" ")}`);
+const call = (...calls: string[]) => inCloud(`python3 ${directory}/client.py ${calls.join(" ")}`);
 
 /** Tries both addresses with both IP families, protocols and containers. Returns the calls that got no right answer. */
 async function failures(): Promise<readonly string[]> {
@@ -86,7 +86,7 @@ beforeAll(async () => {
     ["h2", "there"],
   ] as const) {
     const pod = await lab.newPod();
-    lab.start({ ...pod, host }, process.execPath, `${folder}/server.cjs`);
+    lab.start({ ...pod, host }, process.execPath, `${directory}/server.cjs`);
     await lab.attach(host, `--name=${name}`, pod);
     await lab.settled();
     for (const protocol of ["tcp", "udp"])
@@ -127,7 +127,7 @@ test("they answer if only a routing rule has the second uplink, and doctor finds
 });
 
 test("the host and its Docker containers reach the second address, and a forged source of its LAN is refused", async () => {
-  const fromHere = `python3 ${folder}/client.py tcp,0.0.0.0,${ipv4.own[1]},${ports.there},1`;
+  const fromHere = `python3 ${directory}/client.py tcp,0.0.0.0,${ipv4.own[1]},${ports.there},1`;
   expect(await sh("h1", fromHere)).toBe(ipv4.own[1]);
   await using container = await scratchNamespace("pod");
   const inside = `nsenter --net=${container.path}`;

@@ -16,7 +16,7 @@ import { podman5Configure, podmanClear } from "../support/runtimes/podman-host.t
 import { addressServer, machine, siteOf } from "../support/topologies/site.ts";
 
 const lab = containerLab({ hosts: 3, containers: 0, words: ["--nat=h2=port-restricted,h3=symmetric"] });
-const { sh, says, folder } = lab;
+const { sh, says, directory } = lab;
 const [vps, home, office] = ["h1", "h2", "h3"] as const;
 const [client, stranger, server] = ["198.51.100.7", "198.51.100.8", "203.0.113.10"];
 const internet = siteOf(lab, [client, stranger]);
@@ -38,7 +38,7 @@ const apply = (manifest: object) => lab.client(home).call("POST /v1/policy/objec
 /** A container that has the machine's programs. */
 const start = (name: string, flags: string, command: string) =>
   sh(home, `docker run -d --init --name ${name} --network weave -v /:/host ${flags} busybox ${command}`);
-const echo = (name: string) => `chroot /host ${process.execPath} ${folder}/echo.cjs ${name}`;
+const echo = (name: string) => `chroot /host ${process.execPath} ${directory}/echo.cjs ${name}`;
 
 /** It leaves its address to the route, as most UDP servers do. It answers with its name, the client, and the datagram. */
 const echoServer = `const socket = require("node:dgram").createSocket("udp4");
@@ -111,7 +111,7 @@ test("a confined host waits for an admin's approval, and a running flow of large
   expect(running.stdout()).toBe("");
   await sh(home, approval);
   await running.printed(`home ${client} 4018`);
-  await attach(office, "--name=game", [`${folder}/echo.cjs`, "office"]);
+  await attach(office, "--name=game", [`${directory}/echo.cjs`, "office"]);
   await sh(home, "docker rm -f game");
   await running.printed(`office ${client} 4020`);
 });
@@ -194,7 +194,7 @@ async function answeredSources(name: string, sources: readonly string[]): Promis
   await using _ = await withoutSourceCheck();
   const capture = lab.start(vps, "sh", "-c", "exec tcpdump --immediate-mode -lnq -i weave -Q in ip 2>&1");
   await capture.printed("listening");
-  const send = (source: string) => `${process.execPath} ${folder}/send.cjs ${source} ${target} ${word}`;
+  const send = (source: string) => `${process.execPath} ${directory}/send.cjs ${source} ${target} ${word}`;
   for (const source of sources) {
     // Without this rule the exposed host would masquerade.
     const keeping = `chain out { type nat hook postrouting priority 0; ip saddr ${source} snat to ${source}; }`;
@@ -284,9 +284,9 @@ describe("with the other features", () => {
   });
 
   test("a container of podman", async () => {
-    await podman5Configure(lab, home, folder);
+    await podman5Configure(lab, home, directory);
     onTestFinished(() => podmanClear(lab, home));
-    await sh(home, `podman load -qi ${folder}/busybox.tar; podman network create -d weave weave`);
+    await sh(home, `podman load -qi ${directory}/busybox.tar; podman network create -d weave weave`);
     await sh(home, `podman run -d --name pod --network weave -v /:/host registry.test/busybox:1 ${echo("podman")}`);
     await publish("pod", "7401:7002/udp");
     await flow(7401, 3_000).printed(`podman ${client}`);

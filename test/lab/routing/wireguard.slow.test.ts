@@ -29,7 +29,7 @@ async function dial(host: string): Promise<readonly [Member, string]> {
   await lab.start(pod, ...daemon, theirs).printed("UAPI listener started");
   await sh(
     host,
-    `cd ${lab.folder}; umask 077; ${wg} genkey >server.key; ${wg} genkey >laptop.key
+    `cd ${lab.directory}; umask 077; ${wg} genkey >server.key; ${wg} genkey >laptop.key
     ip link add cable type veth peer eth0 netns ${pod.name}; ip address add 198.51.100.1/24 dev cable; ip link set cable up
     ${wg} set ${own} listen-port 51820 private-key server.key peer $(${wg} pubkey <laptop.key) allowed-ips 10.98.0.2/32
     ${wg} set ${theirs} private-key laptop.key peer $(${wg} pubkey <server.key) endpoint 198.51.100.1:51820 allowed-ips 0.0.0.0/0

@@ -11,22 +11,22 @@ import { busyboxImage, makeBusyboxImage, podmanClear, podmanSetUp } from "../sup
 import { eventually } from "../support/steps.ts";
 
 const lab = meshLab({ hosts: 2, ipv6: true });
-const folder = mkdtempSync(join(tmpdir(), "weave-clients-"));
+const directory = mkdtempSync(join(tmpdir(), "weave-clients-"));
 // A container's storage may still be busy for a moment, and a failure here would leave the lab behind.
-afterAll(() => rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 }));
+afterAll(() => rm(directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 }));
 
 test("nginx serves a file of 50 MB to curl, in both families", async () => {
   const content = randomBytes(50e6);
-  await writeFile(join(folder, "file"), content);
+  await writeFile(join(directory, "file"), content);
   const places = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map(
-    (one) => `${one}_temp_path ${folder}/${one};`,
+    (one) => `${one}_temp_path ${directory}/${one};`,
   );
   await writeFile(
-    join(folder, "nginx.conf"),
-    `daemon off; user root; pid ${folder}/nginx.pid; events {}
-    http { access_log off; ${places.join(" ")} sendfile on; server { listen 80; listen [::]:80; root ${folder}; } }`,
+    join(directory, "nginx.conf"),
+    `daemon off; user root; pid ${directory}/nginx.pid; events {}
+    http { access_log off; ${places.join(" ")} sendfile on; server { listen 80; listen [::]:80; root ${directory}; } }`,
   );
-  const nginx = lab.start("h2c1", "nginx", "-c", join(folder, "nginx.conf"), "-e", "stderr");
+  const nginx = lab.start("h2c1", "nginx", "-c", join(directory, "nginx.conf"), "-e", "stderr");
   await eventually(() => lab.ok("h2c1", "ss", "-Hltn")).toContain("[::]:80");
   for (const address of [lab.address("h2c1"), `[${lab.ipv6("h2c1")}]`]) {
     const fetched = await lab.ok("h1c1", "sh", "-c", `curl -gsS --noproxy '*' 'http://${address}/file' | sha256sum`);
@@ -37,7 +37,7 @@ test("nginx serves a file of 50 MB to curl, in both families", async () => {
 
 test("capture shows the packets of a stream as the container sends them", async () => {
   const stream = lab.start("h1c1", "ping", "-i0.01", "-s1000", "-pabcd", lab.address("h2c1"));
-  const file = `${folder}/packets`;
+  const file = `${directory}/packets`;
   const { id } = (await lab.json<readonly { readonly id: string }[]>("h1", "ps"))[0] as { readonly id: string };
   const capture = lab.start("h1", "weave", "capture", id, "icmp", "--write", file);
   const payload = Buffer.from("abcd".repeat(20), "hex");
@@ -50,8 +50,8 @@ test("capture shows the packets of a stream as the container sends them", async 
 test("weave attach joins a container of podman that has no network", async () => {
   const podman = (...words: string[]) => lab.ok("h1", "podman", ...words);
   onTestFinished(() => podmanClear(lab, "h1"));
-  await makeBusyboxImage(folder);
-  await podmanSetUp(lab, "h1", folder);
+  await makeBusyboxImage(directory);
+  await podmanSetUp(lab, "h1", directory);
   await podman("run", "--detach", "--network=none", "--name=web", busyboxImage);
   const address = (await lab.ok("h1", "weave", "attach", "web")).trim();
   await podman("exec", "web", "sh", "-c", "echo hello >/tmp/page; httpd -h /tmp");

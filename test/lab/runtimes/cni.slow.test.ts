@@ -13,7 +13,7 @@ import { containerLab, isFull, networkPolicy, selecting, soon } from "../support
 import { type CniRequest, network, standardPlugins } from "../support/runtimes/cni-calls.ts";
 
 const lab = containerLab({ hosts: 2, ipv6: true, containers: 1 });
-const { sh, reaches, folder } = lab;
+const { sh, reaches, directory } = lab;
 const call = (request: CniRequest) => lab.cni("h1", request);
 const done = { status: 0, output: undefined };
 const failed = (code: number, msg: RegExp) => ({ status: 1, output: { code, msg: expect.stringMatching(msg) } });
@@ -108,10 +108,10 @@ describe("what a runtime asks for", () => {
   test("cni install names the versions that every plugin of the chain speaks, and files that come first", async () => {
     await chmod(await lab.file("old/portmap", `#!/bin/sh\necho '{"supportedVersions":["0.3.1","0.4.0"]}'\n`), 0o755);
     const earlier = await lab.file("old.d/10-containerd-net.conflist", "{}");
-    expect(await sh("h1", `weave cni install --bin-dir ${folder}/old --conf-dir ${folder}/old.d 2>&1`)).toContain(
+    expect(await sh("h1", `weave cni install --bin-dir ${directory}/old --conf-dir ${directory}/old.d 2>&1`)).toContain(
       `use ${earlier} instead`,
     );
-    expect(JSON.parse(await readFile(`${folder}/old.d/10-weave.conflist`, "utf8"))).toMatchObject({
+    expect(JSON.parse(await readFile(`${directory}/old.d/10-weave.conflist`, "utf8"))).toMatchObject({
       cniVersions: ["0.4.0"],
     });
   });
@@ -231,8 +231,8 @@ describe("what a runtime asks for", () => {
   });
 });
 
-const hostLocal = (subnet: string) => ({ type: "host-local", ranges: [[{ subnet }]], dataDir: `${folder}/leases` });
-const leases = async () => (await readdir(`${folder}/leases/weave`)).filter((name) => name.startsWith("10."));
+const hostLocal = (subnet: string) => ({ type: "host-local", ranges: [[{ subnet }]], dataDir: `${directory}/leases` });
+const leases = async () => (await readdir(`${directory}/leases/weave`)).filter((name) => name.startsWith("10."));
 
 describe("other plugins", () => {
   test("host-local gives addresses and the gateway, and gets them back, also when ADD fails after it", async () => {
@@ -258,7 +258,7 @@ describe("other plugins", () => {
 
   test("dhcp asks a server on the mesh", async () => {
     // A reserved address, since the server looks for seconds whether a free one is really free.
-    const [mac, ip, socket] = ["02:00:00:00:00:0d", "10.39.200.5", `${folder}/dhcp.sock`];
+    const [mac, ip, socket] = ["02:00:00:00:00:0d", "10.39.200.5", `${directory}/dhcp.sock`];
     const server = `start ${ip}\nend ${ip}\nstatic_lease ${mac} ${ip}\ninterface ethwe\noption subnet 255.248.0.0\nlease_file /dev/null\n`;
     // Else the others do not hear its answers.
     await sh("h1", `weave attach --allow-address 0.0.0.0/0 ${lab.pathOf("h1c1")}`);
@@ -381,7 +381,7 @@ describe("faults", () => {
       const deadly = `#!/bin/sh\n[ "$CNI_COMMAND" = GC ] && exit\nsed s/1.1.0/1.0.0/ | ${standardPlugins}/host-local || exit
       [ "$CNI_COMMAND" != ADD ] || kill -KILL $PPID`;
       await chmod(await lab.file("deadly/host-local", deadly), 0o755);
-      const [config, environment] = [network({ ipam: hostLocal("10.9.0.0/24") }), { CNI_PATH: `${folder}/deadly` }];
+      const [config, environment] = [network({ ipam: hostLocal("10.9.0.0/24") }), { CNI_PATH: `${directory}/deadly` }];
       await expect(add("late", config, { environment })).rejects.toThrow(/SIGKILL/);
       expect(await leases()).toHaveLength(1);
       expect(

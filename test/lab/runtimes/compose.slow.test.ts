@@ -19,7 +19,7 @@ describe("the guide", () => {
   );
   /** Debian 12 has no `docker compose`. */
   const type = (host: string, project: string, line: string) =>
-    sh(host, `cd ${lab.folder}/${project}; ${line.replace("docker compose", "/usr/bin/docker-compose")}`);
+    sh(host, `cd ${lab.directory}/${project}; ${line.replace("docker compose", "/usr/bin/docker-compose")}`);
   const running = async (host: string) =>
     (await lab.client(host).call("GET /v1/names")).names.filter(({ addresses }) => addresses.length > 0);
 
@@ -76,7 +76,7 @@ describe("the guide", () => {
       await lab.file("blog/compose.yaml", JSON.stringify({ services, networks }));
       // Compose 2 creates the new container under a temporary name, and Compose 1 gives that name to the old one.
       const compose = dockerRelease < 26 ? "/usr/bin/docker-compose" : "docker compose";
-      const id = await sh("h1", `cd ${lab.folder}/blog; ${compose} up -d >&2; ${compose} ps -q site`);
+      const id = await sh("h1", `cd ${lab.directory}/blog; ${compose} up -d >&2; ${compose} ps -q site`);
       return sh("h1", `docker inspect -f {{.NetworkSettings.Networks.weave.IPAddress}} ${id}`);
     };
     const first = await up({ tier: "a", version: "1" });

@@ -14,7 +14,7 @@ import { endContainers } from "../support/runtimes/docker-host.ts";
 import { busyboxImage } from "../support/runtimes/podman-host.ts";
 
 const lab = containerLab({ hosts: 2, ipv6: true, containers: 0 });
-const { sh, folder } = lab;
+const { sh, directory } = lab;
 const atOnce = 10;
 let [near, far] = [] as unknown as [CriClient, CriClient];
 /** Runs a line of the shell in a pod of h2. */
@@ -23,7 +23,7 @@ let inFar: Awaited<ReturnType<CriClient["startContainer"]>>;
 function podConfig(name: string, hostPort?: number): PodConfig {
   const metadata = { name, uid: randomUUID(), namespace: "default", attempt: 0 };
   const portMappings = hostPort ? [{ containerPort: 80, hostPort }] : [];
-  return { metadata, hostname: name, logDirectory: `${folder}/logs`, portMappings, linux: {} };
+  return { metadata, hostname: name, logDirectory: `${directory}/logs`, portMappings, linux: {} };
 }
 
 async function startPod(runtime: CriClient, config: PodConfig) {
@@ -51,7 +51,7 @@ const holders = async () =>
 
 beforeAll(async () => {
   await lab.makeImage();
-  [near, far] = await Promise.all([startContainerd(lab, "h1", folder), startContainerd(lab, "h2", folder)]);
+  [near, far] = await Promise.all([startContainerd(lab, "h1", directory), startContainerd(lab, "h2", directory)]);
   inFar = (await startPod(far, podConfig("far"))).run;
 });
 
@@ -81,7 +81,7 @@ test("containerd is killed: its pods keep their network, new ones come, and all 
   const kept = await near.runPod(podConfig("kept", 8081));
   await expectReached(kept);
   const pings = inFar(`ping -c30 -i0.1 ${(await near.addressesOf(kept))[0]}`);
-  await killContainerd(lab, "h1", folder, near);
+  await killContainerd(lab, "h1", directory, near);
   expect((await pings).text).toContain(" 30 packets received");
   await expectReached(await near.runPod(podConfig("new")));
   expect([await removeAll(), await holders()]).toEqual([[], []]);
@@ -90,9 +90,9 @@ test("containerd is killed: its pods keep their network, new ones come, and all 
 test("a host reboots with pods: new ones come, and nothing is left of those before when their runtime removes them", async () => {
   const before = [await near.runPod(podConfig("one")), await near.runPod(podConfig("two"))];
   expect(await labKill(lab.name, "h1", "host")).toBeGreaterThan(2);
-  await endContainers(`${folder}/h1`);
+  await endContainers(`${directory}/h1`);
   await labStart(lab.name, "h1", { connected: true });
-  await startContainerd(lab, "h1", folder);
+  await startContainerd(lab, "h1", directory);
   const added = await near.runPod(podConfig("new"));
   for (const pod of before) await near.removePod(pod);
   expect(await holders()).toMatchObject([{ id: added }]);
@@ -126,9 +126,9 @@ test.runIf(isFull)("cnitool speaks 1.1.0 with us alone, and 1.0.0 when Debian's 
       "h1",
       `for command in ${commands}; do CNI_PATH=${own}/bin NETCONFPATH=${own}/net.d ${program} $command weave ${path}; done`,
     );
-  await sh("h1", `weave cni install --bin-dir ${folder}/bin --conf-dir ${folder}/net.d`);
-  expect(await call(`${folder}/h1`, "add del")).toMatch(/"cniVersion": "1.0.0"/);
+  await sh("h1", `weave cni install --bin-dir ${directory}/bin --conf-dir ${directory}/net.d`);
+  expect(await call(`${directory}/h1`, "add del")).toMatch(/"cniVersion": "1.0.0"/);
   // cnitool lists no valid attachments for gc.
-  expect(await call(folder, "status add check del del add gc")).toMatch(/"cniVersion": "1.1.0"/);
+  expect(await call(directory, "status add check del del add gc")).toMatch(/"cniVersion": "1.1.0"/);
   expect(await sh("h1", "weave ps --json")).not.toContain('"cnitool');
 });

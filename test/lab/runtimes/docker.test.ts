@@ -212,12 +212,12 @@ test("a container gets its last address again, and one with another selected lab
   expect(await started("kept", "a", 2)).toBe(kept);
 
   // A copy holds the lock of the stopped container, so it seems to be the one that connects.
-  await sh("h1", `docker kill kept; docker run -d --name foreign busybox; mkfifo ${lab.folder}/gate`);
+  await sh("h1", `docker kill kept; docker run -d --name foreign busybox; mkfifo ${lab.directory}/gate`);
   const copy = lab.attempt(
     "h1",
-    `docker cp kept:/bin - | (head -c1 >${lab.folder}/locked; timeout 100 cat ${lab.folder}/gate)`,
+    `docker cp kept:/bin - | (head -c1 >${lab.directory}/locked; timeout 100 cat ${lab.directory}/gate)`,
   );
-  await soon(() => sh("h1", `test -s ${lab.folder}/locked`)).toBe("");
+  await soon(() => sh("h1", `test -s ${lab.directory}/locked`)).toBe("");
   const { status, stderr } = await lab.attempt("h1", "docker network connect weave foreign");
   expect(stderr).toMatch(dockerRelease < 29 ? /cannot connect foreign: its address/ : /^$/);
   if (status !== 0) await sh("h1", "docker network connect weave foreign");
@@ -269,7 +269,7 @@ test("by default, containers and a sidecar are back with their addresses when Do
   await sh("h1", "weave status --ready --wait 100s");
   expect(await addresses()).toEqual(before);
   // Docker 29 needs no deferred starts.
-  expect((await sh("h1", `cat ${lab.folder}/h1/log`)).includes("weave defers")).toBe(dockerRelease < 29);
+  expect((await sh("h1", `cat ${lab.directory}/h1/log`)).includes("weave defers")).toBe(dockerRelease < 29);
   await sh("h1", "docker exec side true");
   await soon(() => gets("web", "db")).toBe(true);
   expect(await gets("other", "db")).toBe(false);

@@ -9,7 +9,7 @@ import { busyboxImage, podman5Configure, podmanClear, webImage } from "../suppor
 
 const hosts = ["h1", "h2"] as const;
 const lab = containerLab({ hosts: 2, containers: 0 });
-const { sh, folder } = lab;
+const { sh, directory } = lab;
 const guide = blocksOf(readFileSync(new URL("../../../docs/guides/compose.md", import.meta.url), "utf8"));
 const [
   file = "",
@@ -31,7 +31,7 @@ function portable(text: string): string {
 }
 
 const type = (host: string, project: string, line: string) =>
-  sh(host, `cd ${folder}/${project}; ${line.replace("docker compose", compose)}`);
+  sh(host, `cd ${directory}/${project}; ${line.replace("docker compose", compose)}`);
 
 async function knownAddresses(host: string): Promise<string> {
   const { names } = await lab.client(host).call("GET /v1/names");
@@ -60,12 +60,12 @@ beforeAll(async () => {
   await lab.file("store/compose.yaml", portable(separateFile));
   await lab.file("fixed/compose.yaml", portable(fixedFile));
   for (const host of hosts) {
-    await giveOwnRun(lab, host, folder);
+    await giveOwnRun(lab, host, directory);
     await lab.useNameServer(host, "10.99.0.250");
-    await podman5Configure(lab, host, folder);
+    await podman5Configure(lab, host, directory);
     await sh(
       host,
-      `podman load -qi ${folder}/busybox.tar; podman tag ${busyboxImage} busybox; podman tag ${webImage} nginx`,
+      `podman load -qi ${directory}/busybox.tar; podman tag ${busyboxImage} busybox; podman tag ${webImage} nginx`,
     );
     for (const project of ["store", "fixed"]) await type(host, project, preparation?.replaceAll("host1# ", "") ?? "");
   }

@@ -17,12 +17,12 @@ import {
 } from "../support/runtimes/podman-host.ts";
 
 const lab = containerLab({ hosts: 3, containers: 0 });
-const { sh, folder } = lab;
+const { sh, directory } = lab;
 /** `job` is what Quadlet makes of a service: each start replaces the container. `app` is a pod. */
 const names = ["one", "two", "three", "job", "app"];
 
 async function podman4Configure(host: string): Promise<void> {
-  const own = join(folder, host, "podman-4");
+  const own = join(directory, host, "podman-4");
   const backend = `[network]\nnetwork_backend = "cni"\ncni_plugin_dirs = ["${own}/bin"]\nnetwork_config_dir = "${own}/net.d"\n`;
   await sh(
     host,
@@ -41,7 +41,7 @@ beforeAll(async () => {
 afterAll(() => Promise.allSettled(["h1", "h2"].map((host) => podmanClear(lab, host))));
 
 describe.for([
-  { release: "podman 5", host: "h1", configure: () => podman5Configure(lab, "h1", folder) },
+  { release: "podman 5", host: "h1", configure: () => podman5Configure(lab, "h1", directory) },
   { release: "podman 4", host: "h2", configure: () => podman4Configure("h2") },
 ])("$release", ({ host, configure }) => {
   const runJob = (version: number) =>
@@ -62,14 +62,14 @@ describe.for([
   let first: readonly string[] = [];
 
   async function boot(): Promise<void> {
-    await giveOwnRun(lab, host, folder);
+    await giveOwnRun(lab, host, directory);
     await configure();
   }
 
   async function cutPower(): Promise<void> {
     await labKill(lab.name, host, "host");
-    await endContainers(join(folder, host));
-    await rm(join(folder, host, "run"), { recursive: true });
+    await endContainers(join(directory, host));
+    await rm(join(directory, host, "run"), { recursive: true });
     await labStart(lab.name, host, { connected: true });
     await boot();
   }
@@ -85,7 +85,7 @@ describe.for([
     await boot();
     await sh(
       host,
-      `podman load -qi ${folder}/busybox.tar; podman network exists weave || podman network create -d weave weave`,
+      `podman load -qi ${directory}/busybox.tar; podman network exists weave || podman network create -d weave weave`,
     );
     for (const name of names.slice(0, 3))
       await sh(host, `podman run -d --restart always --network weave --name ${name} -l app=${name} ${webImage}`);

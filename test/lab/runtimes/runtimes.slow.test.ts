@@ -23,9 +23,9 @@ import { machine, siteAddressOf, siteNetwork, siteOf } from "../support/topologi
 const hosts = ["h1", "h2"] as const;
 const internet = "203.0.113.7";
 const lab = containerLab({ hosts: 2, containers: 0 });
-const { sh, says, folder } = lab;
+const { sh, says, directory } = lab;
 const site = siteOf(lab, [internet]);
-const runtimes = runtimesOf(lab, folder);
+const runtimes = runtimesOf(lab, directory);
 
 const get = (name: string) => `timeout 2 wget -qO- ${name} || echo failed`;
 const lookUp = (name: string) => `nslookup -type=a ${name}.weave.internal | sed -n '3,$s/^Address: //p' | sort | xargs`;
@@ -113,7 +113,7 @@ const cellAt = (row: string, heading: string) => lines.find(([name]) => name ===
 
 beforeAll(async () => {
   await lab.makeImage();
-  await Promise.all(hosts.map((host) => installRuntimes(lab, host, folder)));
+  await Promise.all(hosts.map((host) => installRuntimes(lab, host, directory)));
   await site.connect("h2");
   await sh("h2", `ip route replace default via ${machine}`);
   for (const network of [siteNetwork, "default"]) {
@@ -130,7 +130,7 @@ beforeAll(async () => {
   });
   await Promise.all(starts);
 });
-afterAll(() => clearRuntimes(lab, hosts, folder));
+afterAll(() => clearRuntimes(lab, hosts, directory));
 
 test("the page has each runtime and each feature, and a reason for each cell that is not tested", () => {
   expect(headings.slice(1)).toEqual(Object.keys(runtimes));
@@ -142,10 +142,10 @@ test("the page has each runtime and each feature, and a reason for each cell tha
 /** As after a power failure. */
 async function reboot(): Promise<void> {
   await labKill(lab.name, "h1", "host");
-  await endContainers(`${folder}/h1`);
-  await sh("h2", `rm -r ${folder}/h1/run`);
+  await endContainers(`${directory}/h1`);
+  await sh("h2", `rm -r ${directory}/h1/run`);
   await labStart(lab.name, "h1", { connected: true });
-  await bootRuntimes(lab, "h1", folder);
+  await bootRuntimes(lab, "h1", directory);
 }
 
 for (const [row, cell] of Object.entries(cells))
@@ -314,10 +314,10 @@ describe("podman", () => {
       expect(await inside(client, get(await addressOf("wrong")))).toBe("failed");
       const own = await lab.file(
         "other.conf",
-        `[engine]\nstatic_dir = "${folder}/other/libpod"\nvolume_path = "${folder}/other/volumes"\n`,
+        `[engine]\nstatic_dir = "${directory}/other/libpod"\nvolume_path = "${directory}/other/volumes"\n`,
       );
-      const other = `CONTAINERS_CONF_OVERRIDE=${own} podman --root ${folder}/other --runroot /run/other --tmpdir /run/other-tmp`;
-      expect(await says("h2", `${other} run --rm --network weave --rootfs ${folder}/root /bin/true`)).toContain(
+      const other = `CONTAINERS_CONF_OVERRIDE=${own} podman --root ${directory}/other --runroot /run/other --tmpdir /run/other-tmp`;
+      expect(await says("h2", `${other} run --rm --network weave --rootfs ${directory}/root /bin/true`)).toContain(
         "not with --root",
       );
     });

@@ -10,7 +10,7 @@ import { containerLab, soon } from "../support/container-lab.ts";
 import { endContainers } from "../support/runtimes/docker-host.ts";
 
 const lab = containerLab({ hosts: 2, containers: 0 });
-const { sh, folder } = lab;
+const { sh, directory } = lab;
 /** With this release and `--no-deferred-starts`, containers get other addresses after a reboot. */
 const docker = { release: 28 } as const;
 const project = `
@@ -28,7 +28,7 @@ networks:
   default: { name: weave, external: true }
   back: { driver: weave, ipam: { driver: weave } }
 `;
-const compose = `docker compose -p shop -f ${folder}/compose.yaml`;
+const compose = `docker compose -p shop -f ${directory}/compose.yaml`;
 
 /** Moves the tag `app` to a new image, which serves `version` as its page. */
 async function release(version: string): Promise<void> {
@@ -79,8 +79,8 @@ test.each(["on", "off"] as const)(
   async (value) => {
     await lab.setDeferredStarts(value);
     await labKill(lab.name, "h1", "host");
-    await endContainers(`${folder}/h1`);
-    await rm(`${folder}/h1/run`, { recursive: true });
+    await endContainers(`${directory}/h1`);
+    await rm(`${directory}/h1/run`, { recursive: true });
     await labStart(lab.name, "h1", { connected: true });
     await lab.startDocker("h1", docker);
     await expectServed("second");

@@ -15,7 +15,7 @@ import { webImage } from "../support/runtimes/podman-host.ts";
 import { clearRuntimes, installRuntimes, runtimesOf } from "../support/runtimes/runtime-drivers.ts";
 
 const lab = containerLab({ hosts: 2, containers: 0 });
-const runtimes = Object.values(runtimesOf(lab, lab.folder));
+const runtimes = Object.values(runtimesOf(lab, lab.directory));
 const sh = (script: string) => lab.sh("h1", script);
 let attack: LabProgram;
 let remote: Box;
@@ -24,7 +24,7 @@ let gateway: string;
 
 beforeAll(async () => {
   await lab.makeImage();
-  await installRuntimes(lab, "h1", lab.folder);
+  await installRuntimes(lab, "h1", lab.directory);
   const started = runtimes.map(async ({ id, namespace, nameLabel, start, exec }) => {
     const [jailed, apart] = [`${id}-jailed`, `${id}-apart`];
     await lab.apply(
@@ -55,7 +55,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await attack?.stop();
-  await clearRuntimes(lab, ["h1"], lab.folder);
+  await clearRuntimes(lab, ["h1"], lab.directory);
 });
 
 /** `link`: as `net:[4026532001]`. */

@@ -124,12 +124,12 @@ describe("a default mesh", () => {
   });
 
   describe("a reader of reports and terminals", () => {
-    const folder = mkdtempSync(`${tmpdir()}/weave-looking-`);
-    afterAll(() => rmSync(folder, { recursive: true, force: true }));
+    const directory = mkdtempSync(`${tmpdir()}/weave-looking-`);
+    afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
     test("a report has everything but secrets, also where the program nft crashes", async () => {
-      const archive = `${folder}/report.tar.gz`;
-      const crashing = `${folder}/nft`;
+      const archive = `${directory}/report.tar.gz`;
+      const crashing = `${directory}/nft`;
       writeFileSync(crashing, "#!/bin/sh\nkill -SEGV $$\n", { mode: 0o755 });
       writeFileSync(archive, "", { mode: 0o644 });
       const script = 'mount --bind "$0" "$(readlink -f "$(command -v nft)")"; exec weave report "$1"';
@@ -155,7 +155,7 @@ describe("a default mesh", () => {
     });
 
     test("a report has no index of a session", async () => {
-      const archive = `${folder}/sessions.tar.gz`;
+      const archive = `${directory}/sessions.tar.gz`;
       await lab.ok("h1c1", "ping", "-c1", "-w20", lab.address("h2c1"));
       const listed = async () =>
         (await lab.ok("h1", "nft", "list", "set", "inet", "weave", "flood.sessions")).split("elements")[1];
@@ -350,8 +350,8 @@ describe("a mesh with a password", () => {
 
     // The router checks stored values too.
     await labKill(lab.name, "h1", "router");
-    const { folder } = hostNamed(await readLab(lab.name), "h1");
-    const store = SqliteStore.open(storeIn(`${folder}/state`));
+    const { directory } = hostNamed(await readLab(lab.name), "h1");
+    const store = SqliteStore.open(storeIn(`${directory}/state`));
     const [stored] = decodeRecords(new Member(systemRandom, undefined).value(nestedName, nestedValue)) ?? [];
     store.write([{ key: "value/0", value: stored }]);
     store.close();

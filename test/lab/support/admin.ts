@@ -2,12 +2,12 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { recoveryPhraseFile } from "../../../api/paths.ts";
-import { labFolder } from "../../../weave-cli/lab/state.ts";
+import { labDirectory } from "../../../weave-cli/lab/state.ts";
 import type { MeshLab } from "./mesh-lab.ts";
 
 /** Makes the host a second admin, with the recovery phrase that h1 stored. */
 export async function makeAdmin(lab: MeshLab, host: string): Promise<void> {
-  const phrase = await readFile(recoveryPhraseFile(join(labFolder(lab.name), "h1/state")), "utf8");
+  const phrase = await readFile(recoveryPhraseFile(join(labDirectory(lab.name), "h1/state")), "utf8");
   await lab.client(host).call("POST /v1/members/recover", { phrase: phrase.trim(), dismiss: [] });
 }
 

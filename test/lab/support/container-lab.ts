@@ -75,17 +75,17 @@ export type ContainerLab = ReturnType<typeof containerLab>;
 /** To be called at the top of a test file, or in a `describe`. */
 export function containerLab(options: MeshLabOptions) {
   const lab = meshLab(options);
-  const folder = join(tmpdir(), `weave-${lab.name}`);
+  const directory = join(tmpdir(), `weave-${lab.name}`);
   const newPod = scratchPods();
   const daemons = new Map<string, { readonly program: LabProgram; readonly options: DockerOptions }>();
   const plugins = new Map<string, Promise<string>>();
   let image: Promise<void> | undefined;
 
-  beforeAll(async () => void (await mkdir(folder, { recursive: true })));
+  beforeAll(async () => void (await mkdir(directory, { recursive: true })));
   afterAll(async () => {
     await labDown(lab.name);
-    await endContainers(folder);
-    await rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
+    await endContainers(directory);
+    await rm(directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
   });
 
   /** Runs a script to its first error, whatever its exit status. */
@@ -109,14 +109,14 @@ export function containerLab(options: MeshLabOptions) {
 
   /** Writes a file into the folder, and returns its path. */
   async function file(name: string, text: string): Promise<string> {
-    await mkdir(join(folder, name, ".."), { recursive: true });
-    await writeFile(join(folder, name), text);
-    return join(folder, name);
+    await mkdir(join(directory, name, ".."), { recursive: true });
+    await writeFile(join(directory, name), text);
+    return join(directory, name);
   }
 
   /** Calls a plugin as a runtime does. The first call on a host installs them. */
   async function cni(host: string, request: CniRequest) {
-    const bin = join(folder, `${host}-cni`);
+    const bin = join(directory, `${host}-cni`);
     if (!plugins.has(host)) plugins.set(host, sh(host, `weave cni install --bin-dir ${bin} --conf-dir ${bin}.d`));
     await plugins.get(host);
     return cniCaller(() => lab.name, host, bin)(request);
@@ -125,7 +125,7 @@ export function containerLab(options: MeshLabOptions) {
   const pings = async (from: Member, target: string) => (await attempt(from, `ping -c1 -W1 ${target}`)).status === 0;
   const pidsOf = async (host: string, role: "router" | "datapath" = "router") =>
     (await processesOf(hostNamed(await readLab(lab.name), host), role)).map(({ pid }) => pid);
-  const makeImage = () => (image ??= makeBusyboxImage(folder));
+  const makeImage = () => (image ??= makeBusyboxImage(directory));
   const hasDockerNetwork = async (host: string) => (await attempt(host, "docker network inspect weave")).status === 0;
   /** Makes the host independent of the machine's own DNS servers. */
   const useNameServer = async (host: string, address: string) =>
@@ -133,7 +133,7 @@ export function containerLab(options: MeshLabOptions) {
 
   return {
     ...lab,
-    folder,
+    directory,
     attempt,
     sh,
     start,
@@ -200,9 +200,9 @@ export function containerLab(options: MeshLabOptions) {
     /** Starts Docker with the images of podman-host.ts, also as `busybox` and `nginx`. If a router runs, waits for its network. */
     async startDocker(host: string, options: DockerOptions & { readonly nameServer?: string } = {}): Promise<void> {
       await useNameServer(host, options.nameServer ?? "10.99.0.250");
-      const [program] = await Promise.all([startDocker(lab, host, folder, options), makeImage()]);
+      const [program] = await Promise.all([startDocker(lab, host, directory, options), makeImage()]);
       daemons.set(host, { program, options });
-      await sh(host, `docker load -qi ${folder}/busybox.tar`);
+      await sh(host, `docker load -qi ${directory}/busybox.tar`);
       await sh(host, "docker tag registry.test/busybox:1 busybox; docker tag registry.test/web:1 nginx");
       if ((await pidsOf(host)).length > 0)
         await until(() => hasDockerNetwork(host), { what: `Docker's network on ${host}`, everyMs: 300 });
@@ -211,7 +211,7 @@ export function containerLab(options: MeshLabOptions) {
     async restartDocker(host: string, signal?: NodeJS.Signals): Promise<void> {
       const { program, options } = daemons.get(host) ?? expect.fail(`${host} has no Docker`);
       await program.stop(signal);
-      daemons.set(host, { program: await startDocker(lab, host, folder, options), options });
+      daemons.set(host, { program: await startDocker(lab, host, directory, options), options });
     },
 
     /** Sets the option `deferred-starts` for the routers' next launches. `weave set` does not work in a lab. */

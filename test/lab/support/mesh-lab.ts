@@ -24,7 +24,7 @@ import { labDown } from "../../../weave-cli/lab/down.ts";
 import { entryInto, type LabExecRequest, labRun } from "../../../weave-cli/lab/exec.ts";
 import { createLabClient } from "../../../weave-cli/lab/host-process.ts";
 import type { LabContainerView, LabView } from "../../../weave-cli/lab/list.ts";
-import { hostsOf, labFolder, readLab, writeLab } from "../../../weave-cli/lab/state.ts";
+import { hostsOf, labDirectory, readLab, writeLab } from "../../../weave-cli/lab/state.ts";
 import { labUp } from "../../../weave-cli/lab/up.ts";
 import { awaitSettled } from "./settled.ts";
 
@@ -132,7 +132,7 @@ export function meshLab(options: MeshLabOptions = {}, hooks: Hooks = { beforeAll
     command: program,
     args,
   });
-  const client = (host: string) => createLabClient({ folder: join(labFolder(name), host) });
+  const client = (host: string) => createLabClient({ directory: join(labDirectory(name), host) });
   const exec = (member: string, ...command: string[]) => labRun(inside(member, command), { timeoutMs: commandMsMax });
   const ok = async (member: string, ...command: string[]) => {
     const { status, stdout, stderr } = await exec(member, ...command);

@@ -3,7 +3,7 @@ import { cp, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "vitest";
 import { labKill, labStart } from "../../../weave-cli/lab/power.ts";
-import { labFolder } from "../../../weave-cli/lab/state.ts";
+import { labDirectory } from "../../../weave-cli/lab/state.ts";
 import { type MeshLab, until } from "./mesh-lab.ts";
 
 /** `./test/run --full` adds the rare and long steps. */
@@ -23,7 +23,7 @@ export const underlayOf = (host: string) => `10.99.0.${host.slice(1)}`;
 
 export function stepsOn(lab: MeshLab) {
   const statusOf = (host: string) => lab.client(host).call("GET /v1/status");
-  const stateOf = (host: string) => join(labFolder(lab.name), host, "state");
+  const stateOf = (host: string) => join(labDirectory(lab.name), host, "state");
   /** `to`: a container or an address. */
   const pings = async (from: string, to: string, ...flags: string[]) =>
     (await lab.exec(from, "ping", "-c1", "-W1", ...flags, /^h\d+c\d+$/.test(to) ? lab.address(to) : to)).status === 0;

@@ -9,7 +9,7 @@ import { repository } from "./internet.ts";
 import { World } from "./world.ts";
 
 const world = new World();
-const folder = mkdtempSync(`${tmpdir()}/weave-any-link-`);
+const directory = mkdtempSync(`${tmpdir()}/weave-any-link-`);
 const on = (host: string, script: string) => world.computer(host).ok(`set -e; ${script}`);
 const append = (host: string, file: string, text: string) =>
   on(host, `mkdir -p "$(dirname ${file})"; cat >>${file} <<'END'\n${text}\nEND`);
@@ -54,7 +54,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await world.end();
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 test("a host that reaches only a proxy joins, and its container reaches one behind a NAT", async () => {
@@ -70,9 +70,9 @@ test("a host that reaches only a proxy joins, and its container reaches one behi
 
 test("weave set asks the home router for the ports", async () => {
   // miniupnpd refuses to report this world's addresses, which are reserved for documentation.
-  writeFileSync(`${folder}/miniupnpd.conf`, `${miniupnpdSettings("UPnP", "switch")}\next_ip=11.0.0.1\n`);
+  writeFileSync(`${directory}/miniupnpd.conf`, `${miniupnpdSettings("UPnP", "switch")}\next_ip=11.0.0.1\n`);
   await world.internet.shell("home", `nft '${miniupnpdRules("UPnP")}'`);
-  world.internet.serve("home", `${unpacked}/usr/sbin/miniupnpd -d -f ${folder}/miniupnpd.conf -P ${folder}/pid`);
+  world.internet.serve("home", `${unpacked}/usr/sbin/miniupnpd -d -f ${directory}/miniupnpd.conf -P ${directory}/pid`);
   await on("home", "ufw allow 6783; weave set --port-mapping");
   await expect.poll(mappings, { timeout: 60_000, interval: 1_000 }).toBe(2);
   await on("home", "systemctl stop weave");

@@ -11,7 +11,7 @@ export interface Ground {
   /** Begins the names of namespaces. */
   readonly prefix: string;
   /** Holds the disks. */
-  readonly folder: string;
+  readonly directory: string;
   /** The files of a fresh Debian. */
   readonly tree: string;
   /** The release, images and ssh keys. */
@@ -56,7 +56,7 @@ export class Computer {
     this.#place = place;
     this.#sites = place.backup === undefined ? [place.site] : [place.site, place.backup];
     this.#ground = ground;
-    this.#disk = `${ground.folder}/${name}`;
+    this.#disk = `${ground.directory}/${name}`;
   }
 
   get machine(): Machine {

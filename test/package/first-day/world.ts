@@ -47,10 +47,10 @@ cp "$2/etc/ssh/ssh_host_ed25519_key" ssh/id_ed25519; cp "$2/etc/ssh/ssh_host_ed2
 echo "* $(cat ssh/authorized_keys)" >ssh/known_hosts`;
 
 export class World {
-  readonly #folder = mkdtempSync(join(tmpdir(), "day"));
-  readonly #prefix = basename(this.#folder);
+  readonly #directory = mkdtempSync(join(tmpdir(), "day"));
+  readonly #prefix = basename(this.#directory);
   /** The folder that the download server serves, and that computers see as `/packages`. */
-  readonly packages = join(this.#folder, "packages");
+  readonly packages = join(this.#directory, "packages");
   readonly internet = new Internet(this.#prefix);
   readonly #computers = new Map<string, Computer>();
   #ground: Ground | undefined;
@@ -63,7 +63,7 @@ export class World {
     await run("sh", [join(import.meta.dirname, "images.sh"), tree, packages], { timeoutMs: 120_000 });
     await run("sh", ["-euc", writeFiles, "sh", packages, tree]);
     await this.internet.build(packages);
-    this.#ground = { prefix: this.#prefix, folder: this.#folder, tree, packages, internet: this.internet };
+    this.#ground = { prefix: this.#prefix, directory: this.#directory, tree, packages, internet: this.internet };
     await all(names.map((name) => this.add(name)));
   }
 
@@ -108,7 +108,7 @@ export class World {
     } finally {
       await this.internet.end();
     }
-    rmSync(this.#folder, { recursive: true, force: true });
+    rmSync(this.#directory, { recursive: true, force: true });
   }
 }
 

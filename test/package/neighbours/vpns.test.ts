@@ -55,9 +55,9 @@ const tailscaleUp = `systemctl enable --now tailscaled; tailscale up --reset --t
 
 async function prepareTailscale(): Promise<void> {
   const built = await run("sh", [join(import.meta.dirname, "../../bench/tailscale.sh")]);
-  const folder = built.stdout.trim();
-  mesh.world.internet.serve("internet", `${folder}/tailscale-control ${nameServer}`);
-  mesh.world.internet.serve("internet", `busybox httpd -f -p 8080 -h ${folder}`);
+  const directory = built.stdout.trim();
+  mesh.world.internet.serve("internet", `${directory}/tailscale-control ${nameServer}`);
+  mesh.world.internet.serve("internet", `busybox httpd -f -p 8080 -h ${directory}`);
   const unit = write(
     "/etc/systemd/system/tailscaled.service",
     "[Service]\nType=notify\nExecStart=/usr/bin/tailscaled --port 41641",

@@ -14,8 +14,8 @@ import { Reader, stepsOf } from "../first-day/reader.ts";
 import { machineFiles } from "../machine.ts";
 
 const minute = 60_000;
-const folder = mkdtempSync(join(tmpdir(), "vms"));
-const [prefix, packages] = [basename(folder), join(folder, "packages")];
+const directory = mkdtempSync(join(tmpdir(), "vms"));
+const [prefix, packages] = [basename(directory), join(directory, "packages")];
 const internet = new Internet(prefix);
 const computers = new Map<string, Computer>();
 const computer = (name: string) => computers.get(name) as Computer;
@@ -31,7 +31,7 @@ echo 'f+ /etc/resolv.conf - - - - nameserver ${nameServer}' >etc/tmpfiles.d/dns.
 
 /** `script` runs in the new disk's root folder. */
 async function add(name: string, place: Place, script = ""): Promise<Computer> {
-  const added = new Computer({ prefix, folder, tree, packages, internet }, name, place);
+  const added = new Computer({ prefix, directory, tree, packages, internet }, name, place);
   computers.set(name, added);
   await added.installWith(`${system}\n${script}`);
   return added;
@@ -73,7 +73,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await Promise.allSettled([...computers.values()].map((one) => one.destroy()));
   await internet.end();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 }, 5 * minute);
 
 describe("the page on virtual machines", { timeout: 15 * minute }, () => {

@@ -39,10 +39,10 @@ test.runIf(process.arch === "x64")(
   "on a whole Debian 13 machine, two containers find each other by name before and after a reboot",
   { timeout: 60 * minute },
   async () => {
-    const folder = mkdtempSync(join(tmpdir(), "weave-whole-machine-"));
-    onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+    const directory = mkdtempSync(join(tmpdir(), "weave-whole-machine-"));
+    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
     const tree = await dockerHostFiles(13, ["apparmor", "busybox-static", "linux-image-amd64", "udev"]);
-    const [deb, disk] = [await buildPackage(folder), join(folder, "disk")];
+    const [deb, disk] = [await buildPackage(directory), join(directory, "disk")];
     await run("sh", [join(import.meta.dirname, "disk.sh"), tree, deb, disk], { timeoutMs: 10 * minute });
 
     expect(await boot(tree, disk)).toContain("passed: before the reboot");

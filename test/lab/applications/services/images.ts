@@ -22,8 +22,8 @@ export async function installHey(): Promise<string> {
 }
 
 /** Returns the archive that every host needs. */
-export function archiveCommonImages(folder: string): Promise<string> {
-  return archive(join(folder, "common"), "programs.sh", [], {
+export function archiveCommonImages(directory: string): Promise<string> {
+  return archive(join(directory, "common"), "programs.sh", [], {
     "python:3.13-alpine": { Cmd: ["python3"] },
     "redis:7-alpine": { Cmd: ["redis-server"], WorkingDir: "/data" },
     "nginx:1.28-alpine": { Cmd: ["nginx", "-g", "daemon off;"], StopSignal: "SIGQUIT" },
@@ -31,9 +31,9 @@ export function archiveCommonImages(folder: string): Promise<string> {
 }
 
 /** Returns the archives that only the server needs. */
-export function archiveServerImages(folder: string): Promise<readonly string[]> {
+export function archiveServerImages(directory: string): Promise<readonly string[]> {
   const archiveClient = (program: string, images: Images) =>
-    archive(join(folder, program), "../discovery-client.sh", [program], images);
+    archive(join(directory, program), "../discovery-client.sh", [program], images);
   return Promise.all([
     archiveClient("traefik", { "traefik:v3.7": { Entrypoint: ["traefik"] } }),
     archiveClient("prometheus", {

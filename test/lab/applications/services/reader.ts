@@ -43,7 +43,7 @@ export class Reader {
 
   /** The directory with a host's copy of the guide's files. */
   directoryOf(host: string): string {
-    return join(this.#lab.folder, "projects", host);
+    return join(this.#lab.directory, "projects", host);
   }
 
   async copyFiles(): Promise<void> {

@@ -27,8 +27,8 @@ export async function install(script: string): Promise<string> {
 /** Starts the registry in the lab's internet, and makes the Docker of h1 trust it. The caller stops it. */
 export async function startRegistry(lab: Lab, tools: string): Promise<LabProgram> {
   const [certificate, key] = [
-    join(lab.folder, "trust/etc/ssl/certs/ca-certificates.crt"),
-    `${lab.folder}/registry.key`,
+    join(lab.directory, "trust/etc/ssl/certs/ca-certificates.crt"),
+    `${lab.directory}/registry.key`,
   ];
   const subject = `-subj /CN=${registry} -addext subjectAltName=DNS:${registry}`;
   await lab.sh(
@@ -39,7 +39,7 @@ export async function startRegistry(lab: Lab, tools: string): Promise<LabProgram
   );
   const configuration = {
     version: "0.1",
-    storage: { filesystem: { rootdirectory: `${lab.folder}/registry` } },
+    storage: { filesystem: { rootdirectory: `${lab.directory}/registry` } },
     http: { addr: ":443", tls: { certificate, key } },
     log: { level: "info", accesslog: { disabled: true } },
   };
@@ -52,15 +52,15 @@ export async function startRegistry(lab: Lab, tools: string): Promise<LabProgram
 
 /** Loads the images into the Docker of h1, except the base image, which only the registry gets. Call `startRegistry` first. */
 export async function provideImages(lab: Lab, tools: string): Promise<void> {
-  const pack = (root: string, name: string) => packLayer(root, join(lab.folder, `${name}-layer.tar`));
+  const pack = (root: string, name: string) => packLayer(root, join(lab.directory, `${name}-layer.tar`));
   const debian = await pack(await install("../../applications/programs.sh"), "debian");
-  const buildkit = [await pack(join(tools, "buildkit"), "buildkit"), await pack(join(lab.folder, "trust"), "trust")];
+  const buildkit = [await pack(join(tools, "buildkit"), "buildkit"), await pack(join(lab.directory, "trust"), "trust")];
   const archives = [
-    await archiveLayers(join(lab.folder, "debian.tar"), [debian], path, {
+    await archiveLayers(join(lab.directory, "debian.tar"), [debian], path, {
       [`${registry}/dev:latest`]: { Cmd: ["sh"] },
       "postgres:15": { Cmd: ["sh", "-c", startPostgres], User: "999", StopSignal: "SIGINT" },
     }),
-    await archiveLayers(join(lab.folder, "buildkit.tar"), buildkit, path, {
+    await archiveLayers(join(lab.directory, "buildkit.tar"), buildkit, path, {
       "moby/buildkit:buildx-stable-1": { Entrypoint: ["buildkitd"] },
     }),
   ];

@@ -186,7 +186,7 @@ class SurveyedHost {
     await this.sh("sysctl -qw net.ipv4.conf.all.rp_filter=2 net.ipv6.conf.default.accept_dad=0");
     for (const machine of ["internet", "lan"] as const) await this.#connect(machine);
     await this.sh(`ip route add default via ${visitor}; ip route add default via 2001:db8::7`);
-    await giveOwnRun(lab, this.name, lab.folder);
+    await giveOwnRun(lab, this.name, lab.directory);
     if (firewall === "ufw") {
       await placeUfw(lab, this.name);
       await this.sh(`ufw allow 6783; ufw allow ${ports.open}; ufw --force enable`);
@@ -201,8 +201,8 @@ class SurveyedHost {
       await this.sh("sysctl -qw net.ipv6.conf.all.forwarding=1 net.ipv6.conf.default.forwarding=1");
     if (docker) await lab.startDocker(this.name, docker);
     else {
-      await Promise.all([podman5Configure(lab, this.name, lab.folder), lab.makeImage()]);
-      await this.sh(`podman load -qi ${lab.folder}/busybox.tar`);
+      await Promise.all([podman5Configure(lab, this.name, lab.directory), lab.makeImage()]);
+      await this.sh(`podman load -qi ${lab.directory}/busybox.tar`);
     }
     if (isUnused) return;
     const published = ["tcp", "udp"].map((protocol) => `-p 8090:80/${protocol} -p 127.0.0.1:8091:81/${protocol}`);

@@ -62,15 +62,15 @@ export class Host {
   readonly #starter: string;
   readonly #log: string;
 
-  constructor(name: string, number: number, folder: string) {
+  constructor(name: string, number: number, directory: string) {
     this.number = number;
     this.namespace = `${name}h${number}`;
     this.container = `${name}c${number}`;
-    this.socket = join(folder, `h${number}.sock`);
+    this.socket = join(directory, `h${number}.sock`);
     this.underlay = `10.99.0.${number}`;
     this.overlay = `10.32.0.${number}`;
-    this.#log = join(folder, `h${number}.log`);
-    this.#starter = join(folder, `start-h${number}`);
+    this.#log = join(directory, `h${number}.log`);
+    this.#starter = join(directory, `start-h${number}`);
     this.#writeStarter(program);
   }
 
@@ -211,8 +211,8 @@ let testbedsMade = 0;
 /** To be called in a `describe`: up before its tests, and removed after them whatever happened. */
 export function testbed(count: number) {
   const name = `${prefix}${++testbedsMade}-`;
-  const folder = mkdtempSync(join(tmpdir(), name));
-  const hosts = Array.from({ length: count }, (_, at) => new Host(name, at + 1, folder));
+  const directory = mkdtempSync(join(tmpdir(), name));
+  const hosts = Array.from({ length: count }, (_, at) => new Host(name, at + 1, directory));
   const sw = `${name}sw`;
 
   beforeAll(async () => {
@@ -236,7 +236,7 @@ export function testbed(count: number) {
     for (const host of hosts) host.client?.close();
     for (const namespace of readdirSync("/run/netns").filter((one) => one.startsWith(name)))
       sh(`ip netns pids ${namespace} | xargs -r kill -9 || true; ip netns del ${namespace}`);
-    rmSync(folder, { recursive: true, force: true });
+    rmSync(directory, { recursive: true, force: true });
   });
 
   /** Cuts or heals the underlay between two hosts. */

@@ -1,6 +1,6 @@
 /** ufw and firewalld in a lab's host, from Debian's packages. They are only unpacked, and only that host's mount namespace sees them. */
 import { join } from "node:path";
-import { labFolder } from "../../../../weave-cli/lab/state.ts";
+import { labDirectory } from "../../../../weave-cli/lab/state.ts";
 import { type MeshLab, until } from "../mesh-lab.ts";
 import { unpacked } from "../unpacked.ts";
 
@@ -26,7 +26,7 @@ mount -t overlay -o "lowerdir=$1/usr:/usr,upperdir=$2/usr,workdir=$2/usr.work" o
  * runs for the same host: they copy the mounts below /run, and their copy would hide a mount that is made meanwhile.
  */
 export async function placeUfw(lab: Pick<MeshLab, "name" | "ok">, host: string): Promise<void> {
-  await lab.ok(host, "sh", "-c", placing, "sh", unpacked, join(labFolder(lab.name), host, "firewalls"));
+  await lab.ok(host, "sh", "-c", placing, "sh", unpacked, join(labDirectory(lab.name), host, "firewalls"));
 }
 
 /** A system bus that starts no services of the machine. */

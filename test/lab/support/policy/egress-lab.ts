@@ -20,13 +20,13 @@ export const hostAddresses = ["192.0.2.1", "2001:db8:5::1"] as const;
 export const withPrograms = `-v /usr:/usr:ro -v /usr/lib:/lib:ro -v /usr/lib64:/lib64:ro -v ${import.meta.dirname}:/lab:ro`;
 
 /** Notes, just before a container's first instruction, whether its resolver is shut. `create` waits while the file `hold` exists. */
-const runtime = (folder: string) => `#!/bin/sh
+const runtime = (directory: string) => `#!/bin/sh
 for id; do :; done
 case " $* " in
-  *" create "*) while [ -e ${folder}/hold ]; do touch ${folder}/held; sleep 0.05; done ;;
+  *" create "*) while [ -e ${directory}/hold ]; do touch ${directory}/held; sleep 0.05; done ;;
   *" start "*)
     pid=$(runc $1 $2 state $id | sed -n 's/.*"pid": \\([0-9]*\\).*/\\1/p')
-    if nsenter -n -t $pid nft list table ip weave_resolver >/dev/null 2>&1; then echo shut; else echo open; fi >${folder}/start-$id ;;
+    if nsenter -n -t $pid nft list table ip weave_resolver >/dev/null 2>&1; then echo shut; else echo open; fi >${directory}/start-$id ;;
 esac
 exec runc "$@"
 `;
@@ -76,8 +76,8 @@ export function egressLab() {
     );
     await internet.run("sysctl", "-qw", "net.ipv6.ip_nonlocal_bind=1");
     await lab.file("www/index.html", "hello\n");
-    await writeFile(join(lab.folder, "runtime"), runtime(lab.folder), { mode: 0o755 });
-    const words = [`--net=${internet.path}`, "python3", join(import.meta.dirname, "egress-internet.py"), lab.folder];
+    await writeFile(join(lab.directory, "runtime"), runtime(lab.directory), { mode: 0o755 });
+    const words = [`--net=${internet.path}`, "python3", join(import.meta.dirname, "egress-internet.py"), lab.directory];
     servers = programOf(spawn("nsenter", words), "the internet's servers");
     await servers.printed("listening");
     await connect();
@@ -87,9 +87,10 @@ export function egressLab() {
     await internet[Symbol.asyncDispose]();
   });
 
-  const linesOf = async (name: string) => (await readFile(join(lab.folder, name), "utf8")).split("\n").filter(Boolean);
+  const linesOf = async (name: string) =>
+    (await readFile(join(lab.directory, name), "utf8")).split("\n").filter(Boolean);
   const resolverAtStartOn = (host: string, name: string) =>
-    lab.sh(host, `cat ${lab.folder}/start-$(docker inspect -f {{.Id}} ${name})`);
+    lab.sh(host, `cat ${lab.directory}/start-$(docker inspect -f {{.Id}} ${name})`);
 
   return {
     ...lab,
@@ -101,7 +102,7 @@ export function egressLab() {
     /** The packets that reached a forbidden address or had the word SECRET, since the last call. In hex. */
     async takeLeaks(): Promise<readonly string[]> {
       const lines = await linesOf("forbidden");
-      await writeFile(join(lab.folder, "forbidden"), "");
+      await writeFile(join(lab.directory, "forbidden"), "");
       return lines;
     },
     /** `shut` or `open`: the resolver of Docker's container at its last start. */
@@ -115,15 +116,15 @@ export function egressLab() {
       await lab.startDocker(host, {
         release,
         nameServer: "127.0.0.1",
-        flags: [`--add-runtime=noting=${lab.folder}/runtime`, "--default-runtime=noting"],
+        flags: [`--add-runtime=noting=${lab.directory}/runtime`, "--default-runtime=noting"],
       });
     },
 
     /** Cuts the power of a host, and starts its router again. It ends the containers of all hosts. */
     async reboot(host = "h1"): Promise<void> {
       await labKill(lab.name, host, "host");
-      await endContainers(join(lab.folder));
-      await rm(join(lab.folder, host, "run"), { recursive: true, force: true });
+      await endContainers(join(lab.directory));
+      await rm(join(lab.directory, host, "run"), { recursive: true, force: true });
       await labStart(lab.name, host);
       await connect(host);
     },

@@ -42,7 +42,7 @@ export function listedDifferences(): readonly string[] {
 export function compareWithBridge(engine: Engine & { readonly release: DockerRelease }, extent: "core" | "all"): void {
   const lab = meshLab({ hosts: 2, containers: 0 });
   const site = siteOf(lab, [otherNameServer]);
-  let folder: string;
+  let directory: string;
   let nameServers: readonly LabProgram[] = [];
   let places: readonly Place[];
   const daemons = new Map<string, LabProgram>();
@@ -50,7 +50,7 @@ export function compareWithBridge(engine: Engine & { readonly release: DockerRel
   const options = { release: engine.release, flags: engine.runtime === "podman" ? ["--iptables=false"] : engine.flags };
 
   beforeAll(async () => {
-    folder = mkdtempSync(join(tmpdir(), "weave-reference-"));
+    directory = mkdtempSync(join(tmpdir(), "weave-reference-"));
     nameServers = await Promise.all([
       startNameServer(site, machine, "192.0.2.80"),
       startNameServer(site, otherNameServer, "192.0.2.82"),
@@ -60,31 +60,31 @@ export function compareWithBridge(engine: Engine & { readonly release: DockerRel
       ...engine,
       lab,
       client: engine.runtime === "docker" ? dockerClient : "podman",
-      volumes: [...libraries.map((path) => `-v${path}:${path}:ro`), `-v${folder}/test:/test:ro`],
+      volumes: [...libraries.map((path) => `-v${path}:${path}:ro`), `-v${directory}/test:/test:ro`],
       async restartDocker(host) {
         await daemons.get(host)?.stop();
-        daemons.set(host, await startDocker(lab, host, folder, options));
+        daemons.set(host, await startDocker(lab, host, directory, options));
       },
       async reboot(host) {
         await labKill(lab.name, host, "host");
-        await endContainers(join(folder, host));
+        await endContainers(join(directory, host));
         // The host's /run. Its mounts ended with the host's mount namespace.
-        await rm(join(folder, host, "run"), { recursive: true });
+        await rm(join(directory, host, "run"), { recursive: true });
         const state = await readLab(lab.name);
         await powerOn(state, hostNamed(state, host));
         // Before the router starts, or it would ask the machine's podman 4 and take its stopped containers for removed.
-        await providePodman(ground, host, folder);
+        await providePodman(ground, host, directory);
         await labStart(lab.name, host, { connected: true });
         await site.connect(host);
-        daemons.set(host, await boot(ground, host, folder, options));
+        daemons.set(host, await boot(ground, host, directory, options));
         // Before Docker 29, the containers on weave's networks start after Docker's API has begun to answer.
         if (engine.runtime === "docker") await lab.ok(host, "weave", "status", "--ready", "--wait", "100s");
       },
       outside: async ([program = "", ...words]) => (await run(program, words, { netns: site.netns() })).stdout,
     };
-    await writeFiles(folder);
+    await writeFiles(directory);
     for (const host of hosts) await site.connect(host);
-    await Promise.all(hosts.map(async (host) => daemons.set(host, await install(ground, host, folder, options))));
+    await Promise.all(hosts.map(async (host) => daemons.set(host, await install(ground, host, directory, options))));
     places = (["bridge", "one host", "two hosts", "separate"] as const).map((kind) => new Place(kind, ground));
     // A separate network changes the containers that start later on `weave`
     // (features/docker/README.md#routes-beside-separate-networks).
@@ -97,8 +97,8 @@ export function compareWithBridge(engine: Engine & { readonly release: DockerRel
     // podman's control groups would outlive the lab.
     if (engine.runtime === "podman") await Promise.allSettled(hosts.map((host) => podmanClear(lab, host)));
     await lab.lab("down");
-    await endContainers(folder);
-    await rm(folder, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
+    await endContainers(directory);
+    await rm(directory, { recursive: true, force: true, maxRetries: 10, retryDelay: 300 });
   });
 
   for (const scenario of scenarios)
@@ -138,38 +138,38 @@ async function startNameServer(site: Site, address: string, example: string): Pr
   return server;
 }
 
-async function writeFiles(folder: string): Promise<void> {
-  await makeBusyboxImage(folder);
-  await writeFile(join(folder, "resolv.conf"), `nameserver ${machine}\nsearch lan\n`);
-  for (const name of ["requests.sh", "start.sh", "udp.py"]) await cp(here(name), join(folder, "test", name));
-  await run("musl-gcc", ["-static", "-o", join(folder, "test/musl"), here("../dns/resolve.c")]);
+async function writeFiles(directory: string): Promise<void> {
+  await makeBusyboxImage(directory);
+  await writeFile(join(directory, "resolv.conf"), `nameserver ${machine}\nsearch lan\n`);
+  for (const name of ["requests.sh", "start.sh", "udp.py"]) await cp(here(name), join(directory, "test", name));
+  await run("musl-gcc", ["-static", "-o", join(directory, "test/musl"), here("../dns/resolve.c")]);
 }
 
 /** Returns dockerd. */
-async function boot(ground: Ground, host: string, folder: string, options: DockerOptions): Promise<LabProgram> {
+async function boot(ground: Ground, host: string, directory: string, options: DockerOptions): Promise<LabProgram> {
   const { lab } = ground;
   await lab.ok(host, "ip", "route", "replace", "default", "via", machine);
-  await lab.ok(host, "mount", "--bind", join(folder, "resolv.conf"), "/etc/resolv.conf");
+  await lab.ok(host, "mount", "--bind", join(directory, "resolv.conf"), "/etc/resolv.conf");
   // Without Docker's rules, the administrator masquerades.
   const masquerading =
     "table ip own { chain out { type nat hook postrouting priority 100; oifname site masquerade; }; }";
   if (ground.flags.includes("--iptables=false")) await lab.ok(host, "nft", masquerading);
-  return startDocker(lab, host, folder, options);
+  return startDocker(lab, host, directory, options);
 }
 
-async function providePodman({ lab, runtime }: Ground, host: string, folder: string): Promise<void> {
+async function providePodman({ lab, runtime }: Ground, host: string, directory: string): Promise<void> {
   if (runtime !== "podman") return;
-  await giveOwnRun(lab, host, folder);
-  await podman5Configure(lab, host, folder);
+  await giveOwnRun(lab, host, directory);
+  await podman5Configure(lab, host, directory);
 }
 
 /** The first boot, which also gives the host its image and the network `weave`. Returns dockerd. */
-async function install(ground: Ground, host: string, folder: string, options: DockerOptions): Promise<LabProgram> {
+async function install(ground: Ground, host: string, directory: string, options: DockerOptions): Promise<LabProgram> {
   const { lab, client } = ground;
-  await providePodman(ground, host, folder);
-  const daemon = await boot(ground, host, folder, options);
+  await providePodman(ground, host, directory);
+  const daemon = await boot(ground, host, directory, options);
   if (ground.runtime === "podman") await lab.ok(host, client, "network", "create", "--driver=weave", "weave");
-  await lab.ok(host, client, "load", "--quiet", "--input", join(folder, "busybox.tar"));
+  await lab.ok(host, client, "load", "--quiet", "--input", join(directory, "busybox.tar"));
   const hasNetwork = async () => (await lab.exec(host, client, "network", "inspect", "weave")).status === 0;
   await until(hasNetwork, { what: `the network of ${host}`, everyMs: 300 });
   return daemon;

@@ -36,8 +36,8 @@ export interface CniRequest {
   readonly killAfterMs?: number;
 }
 
-/** `folder`: where the plugins are, as `weave cni install` put them. */
-export function cniCaller(lab: () => string, host: string, folder: string) {
+/** `directory`: where the plugins are, as `weave cni install` put them. */
+export function cniCaller(lab: () => string, host: string, directory: string) {
   return async (request: CniRequest): Promise<CniOutcome> => {
     const { plugin = "weave-net", command, container = "", netns = "", config } = request;
     const environment = {
@@ -45,7 +45,7 @@ export function cniCaller(lab: () => string, host: string, folder: string) {
       CNI_CONTAINERID: container,
       CNI_NETNS: netns,
       CNI_IFNAME: request.interface ?? (container === "" ? "" : "eth0"),
-      CNI_PATH: `${folder}:${standardPlugins}`,
+      CNI_PATH: `${directory}:${standardPlugins}`,
       ...request.environment,
     };
     const words = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
@@ -53,7 +53,7 @@ export function cniCaller(lab: () => string, host: string, folder: string) {
     const limit =
       limitMs === undefined ? [] : ["timeout", "--foreground", "--signal=KILL", String(Math.max(1, limitMs) / 1_000)];
     const input = typeof config === "string" ? config : JSON.stringify(config);
-    const path = `${plugin === "weave-net" || plugin === "weave-ipam" ? folder : standardPlugins}/${plugin}`;
+    const path = `${plugin === "weave-net" || plugin === "weave-ipam" ? directory : standardPlugins}/${plugin}`;
     const { status, stdout } = await labRun(
       { lab: lab(), member: host, command: "env", args: [...words, ...limit, path] },
       { input, timeoutMs: 100_000 },

@@ -16,11 +16,11 @@ export type HostCommands = Pick<MeshLab, "ok" | "exec"> & {
 };
 
 /**
- * Starts it with the plugins installed by `weave cni install`, and `folder/busybox.tar` loaded. When it ends it is started
+ * Starts it with the plugins installed by `weave cni install`, and `directory/busybox.tar` loaded. When it ends it is started
  * again, as an init system does.
  */
-export async function startContainerd(lab: HostCommands, host: string, folder: string): Promise<CriClient> {
-  const own = join(folder, host);
+export async function startContainerd(lab: HostCommands, host: string, directory: string): Promise<CriClient> {
+  const own = join(directory, host);
   const socket = join(own, "containerd.sock");
   const [plugins, networks] = [join(own, "bin"), join(own, "net.d")];
   await mkdir(join(own, "weave"), { recursive: true });
@@ -32,7 +32,16 @@ export async function startContainerd(lab: HostCommands, host: string, folder: s
     mount --bind "$1/weave" /run/weave || exit
     while containerd --config "$1/config.toml" >>"$1/log" 2>&1 & echo $! >"$1/pid"; do wait; sleep 0.2; done`;
   lab.start(host, "unshare", "--mount", "--propagation", "private", "sh", "-c", script, "sh", own);
-  const load = ["ctr", "--address", socket, "--namespace", "k8s.io", "images", "import", join(folder, "busybox.tar")];
+  const load = [
+    "ctr",
+    "--address",
+    socket,
+    "--namespace",
+    "k8s.io",
+    "images",
+    "import",
+    join(directory, "busybox.tar"),
+  ];
   await until(async () => (await lab.exec(host, ...load)).status === 0, {
     what: `containerd of ${host}`,
     everyMs: 300,
@@ -41,8 +50,8 @@ export async function startContainerd(lab: HostCommands, host: string, folder: s
 }
 
 /** Its containers go on. Resolves when the next one answers. */
-export async function killContainerd(lab: MeshLab, host: string, folder: string, client: CriClient): Promise<void> {
-  await lab.ok(host, "sh", "-c", 'kill -KILL "$(cat "$1")"', "sh", join(folder, host, "pid"));
+export async function killContainerd(lab: MeshLab, host: string, directory: string, client: CriClient): Promise<void> {
+  await lab.ok(host, "sh", "-c", 'kill -KILL "$(cat "$1")"', "sh", join(directory, host, "pid"));
   const answers = () => client.pods().then(Boolean, () => false);
   await until(answers, { what: `containerd of ${host} to be back` });
 }

@@ -69,8 +69,8 @@ if [ ! -e /run/own ]; then
 fi`;
 
 /** Gives the host a /run of its own. `startDocker` does that too. */
-export async function giveOwnRun(lab: MeshLab, host: string, folder: string): Promise<void> {
-  await lab.ok(host, "sh", "-c", ownRunScript, "sh", join(folder, host));
+export async function giveOwnRun(lab: MeshLab, host: string, directory: string): Promise<void> {
+  await lab.ok(host, "sh", "-c", ownRunScript, "sh", join(directory, host));
 }
 
 const script = `${ownRunScript}
@@ -106,25 +106,25 @@ export interface DockerOptions {
   readonly wrapper?: string;
 }
 
-/** Starts Docker, with any earlier daemon's state, and waits until it answers. The caller removes `folder`. */
+/** Starts Docker, with any earlier daemon's state, and waits until it answers. The caller removes `directory`. */
 export async function startDocker(
   lab: MeshLab,
   host: string,
-  folder: string,
+  directory: string,
   options: DockerOptions = {},
 ): Promise<LabProgram> {
   const { release = dockerRelease, flags = process.env["WEAVE_TEST_DOCKER_FLAGS"]?.split(" ") ?? [] } = options;
   const programs = await programsOf(release);
-  const own = join(folder, host);
+  const own = join(directory, host);
   await mkdir(own, { recursive: true });
   // Older releases load br_netfilter, which switches it on. Here the module may be loaded already.
   if (release < 28) await filterBridges(lab, host);
   const words = [
     own,
-    join(cgroupRoot, basename(folder), host),
+    join(cgroupRoot, basename(directory), host),
     programs,
     options.wrapper ?? "",
-    `--cgroup-parent=/${basename(folder)}`,
+    `--cgroup-parent=/${basename(directory)}`,
   ];
   const daemon = lab.start(host, "sh", "-c", script, "sh", ...words, ...flags);
   const answers = async () => (await lab.exec(host, dockerClient, "version")).status === 0;
@@ -133,10 +133,10 @@ export async function startDocker(
 }
 
 /** Ends the containers and shims that outlive a dead daemon. Call it when the lab is down. */
-export async function endContainers(folder: string): Promise<void> {
+export async function endContainers(directory: string): Promise<void> {
   for (const pid of (await readdir("/proc")).filter((name) => /^\d+$/.test(name))) {
     const mounts = await readFile(`/proc/${pid}/mountinfo`, "utf8").catch(() => "");
-    if (!mounts.includes(`${folder}/`)) continue;
+    if (!mounts.includes(`${directory}/`)) continue;
     try {
       process.kill(Number(pid), "SIGKILL");
     } catch {
@@ -145,7 +145,7 @@ export async function endContainers(folder: string): Promise<void> {
   }
   // Version 1 has a tree for each controller. A later kubelet would read every group that is left, and miss its deadline.
   for (const tree of ["", ...(await readdir("/sys/fs/cgroup"))])
-    await removeCgroup(join("/sys/fs/cgroup", tree, basename(folder)));
+    await removeCgroup(join("/sys/fs/cgroup", tree, basename(directory)));
 }
 
 async function removeCgroup(group: string): Promise<void> {

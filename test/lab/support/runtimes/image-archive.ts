@@ -16,17 +16,17 @@ export interface ImageCommand {
   readonly StopSignal?: string;
 }
 
-/** Packs the folder `root` into `folder/NAME.tar`, and returns that path. `images`: the default command of each image. */
+/** Packs the folder `root` into `directory/NAME.tar`, and returns that path. `images`: the default command of each image. */
 export async function archiveImages(
-  folder: string,
+  directory: string,
   name: string,
   root: string,
   path: string,
   images: Readonly<Record<string, readonly string[]>>,
 ): Promise<string> {
-  const layer = await packLayer(root, join(folder, `${name}-layer.tar`));
+  const layer = await packLayer(root, join(directory, `${name}-layer.tar`));
   const commands = Object.entries(images).map(([image, command]) => [image, { Cmd: command }]);
-  const archive = await archiveLayers(join(folder, `${name}.tar`), [layer], path, Object.fromEntries(commands));
+  const archive = await archiveLayers(join(directory, `${name}.tar`), [layer], path, Object.fromEntries(commands));
   await rm(layer);
   return archive;
 }

@@ -33,7 +33,7 @@ for shared in /usr /etc/alternatives "$clone"; do mount --bind -o ro "$shared" "
 mount -t overlay -o "lowerdir=$unpacked/usr:/usr" overlay /usr`;
 
 export function lxcContainer(lab: ContainerLab, host: string, address: string) {
-  const own = join(lab.folder, "lxc");
+  const own = join(lab.directory, "lxc");
   // Control groups have the container's name, and all labs share them.
   const name = `lxc-${lab.name}`;
   let running: LabProgram | undefined;

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "vitest";
 import { labRun } from "../../../../weave-cli/lab/exec.ts";
-import { programsFolder } from "../../../../weave-cli/lab/host-process.ts";
+import { programsDirectory } from "../../../../weave-cli/lab/host-process.ts";
 import { hostNamed, readLab } from "../../../../weave-cli/lab/state.ts";
 import type { MeshLab } from "../mesh-lab.ts";
 
@@ -28,7 +28,7 @@ const podman =
 async function startContainer(lab: MeshLab, id: string, netns: string): Promise<void> {
   const program = lab.start("h1", "nsenter", `--net=${netns}`, "sh", "-c", "echo $$; exec sleep infinity");
   await program.printed("\n");
-  const script = join(programsFolder(hostNamed(await readLab(lab.name), "h1")), "podman");
+  const script = join(programsDirectory(hostNamed(await readLab(lab.name), "h1")), "podman");
   await writeFile(script, podman, { mode: 0o755 });
   const inspected = { Id: id, Name: "web", State: { Running: true, Pid: Number(program.stdout()) } };
   await writeFile(`${script}.${id}`, JSON.stringify([inspected]));

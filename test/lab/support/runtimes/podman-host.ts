@@ -14,10 +14,10 @@ export const busyboxImage = "registry.test/busybox:1";
 /** The same, which serves a page at port 80 when it is run. */
 export const webImage = "registry.test/web:1";
 
-/** Gives a host its podman, with the image loaded. `folder` is removed by the caller, after `podmanClear`. */
-export async function podmanSetUp(lab: MeshLab, host: string, folder: string): Promise<void> {
-  await lab.ok(host, "mount", "--bind", await writeConfiguration(join(folder, host)), "/etc/containers");
-  await lab.ok(host, "podman", "load", "--quiet", "--input", join(folder, "busybox.tar"));
+/** Gives a host its podman, with the image loaded. `directory` is removed by the caller, after `podmanClear`. */
+export async function podmanSetUp(lab: MeshLab, host: string, directory: string): Promise<void> {
+  await lab.ok(host, "mount", "--bind", await writeConfiguration(join(directory, host)), "/etc/containers");
+  await lab.ok(host, "podman", "load", "--quiet", "--input", join(directory, "busybox.tar"));
 }
 
 /** Returns the path of Debian 12's podman, which can call CNI plugins. The first call downloads it. */
@@ -30,10 +30,10 @@ export async function unpackPodman4(): Promise<string> {
  * Makes Debian 13's podman 5 the host's `podman`, with weave's plugin and without an image. The host needs a /run of its own, which
  * `startDocker` gives it. Call it again after a reboot.
  */
-export async function podman5Configure(lab: MeshLab, host: string, folder: string): Promise<void> {
+export async function podman5Configure(lab: MeshLab, host: string, directory: string): Promise<void> {
   const installer = fileURLToPath(new URL("podman-5.sh", import.meta.url));
   const programs = (await run("sh", [installer], { timeoutMs: 280_000 })).stdout.trim();
-  const own = join(folder, host, "podman-5");
+  const own = join(directory, host, "podman-5");
   // A router may run the machine's podman 4 between the two mounts below. By default podman 5 would then take that one's empty database.
   const more = `helper_binaries_dir = ["${programs}"]
 database_backend = "sqlite"
@@ -52,17 +52,17 @@ netavark_plugin_dirs = ["${own}"]
   await lab.ok(host, "sh", "-ec", script);
 }
 
-/** Returns the folder for /etc/containers. `runFolder`: for state that a reboot clears. `more`: the end of containers.conf. */
-export async function writeConfiguration(own: string, runFolder = own, more = ""): Promise<string> {
+/** Returns the folder for /etc/containers. `runDirectory`: for state that a reboot clears. `more`: the end of containers.conf. */
+export async function writeConfiguration(own: string, runDirectory = own, more = ""): Promise<string> {
   const configuration = join(own, "etc");
   await mkdir(configuration, { recursive: true });
   await writeFile(join(configuration, "policy.json"), '{"default":[{"type":"insecureAcceptAnything"}]}\n');
   await writeFile(join(configuration, "registries.conf"), "");
   await writeFile(
     join(configuration, "storage.conf"),
-    `[storage]\ndriver = "overlay"\ngraphroot = "${own}/images"\nrunroot = "${runFolder}/run"\n`,
+    `[storage]\ndriver = "overlay"\ngraphroot = "${own}/images"\nrunroot = "${runDirectory}/run"\n`,
   );
-  await writeFile(join(configuration, "containers.conf"), containersConfiguration(own, runFolder) + more);
+  await writeFile(join(configuration, "containers.conf"), containersConfiguration(own, runDirectory) + more);
   return configuration;
 }
 
@@ -72,7 +72,7 @@ export async function podmanClear(lab: MeshLab, host: string): Promise<void> {
 }
 
 /** Where CAP_SYS_RESOURCE is missing nothing may raise a limit, and podman's defaults would. */
-function containersConfiguration(own: string, runFolder: string): string {
+function containersConfiguration(own: string, runDirectory: string): string {
   return `[containers]
 default_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]
 pids_limit = 0
@@ -83,14 +83,14 @@ events_logger = "file"
 lock_type = "file"
 runtime = "runc"
 static_dir = "${own}/images/libpod"
-tmp_dir = "${runFolder}/tmp"
+tmp_dir = "${runDirectory}/tmp"
 volume_path = "${own}/volumes"
 `;
 }
 
 /** Writes `busybox.tar` with both images into the folder: busybox with its names, and a page. */
-export async function makeBusyboxImage(folder: string): Promise<void> {
-  const root = join(folder, "root");
+export async function makeBusyboxImage(directory: string): Promise<void> {
+  const root = join(directory, "root");
   await mkdir(join(root, "bin"), { recursive: true });
   await run("sh", [
     "-c",
@@ -101,5 +101,5 @@ export async function makeBusyboxImage(folder: string): Promise<void> {
     root,
   ]);
   const images = { [busyboxImage]: ["/bin/sleep", "infinity"], [webImage]: ["/bin/httpd", "-f", "-h", "/www"] };
-  await archiveImages(folder, "busybox", root, "/bin", images);
+  await archiveImages(directory, "busybox", root, "/bin", images);
 }

@@ -38,50 +38,50 @@ export interface Runtime {
 const healthCheck = "test -e /tmp/healthy";
 const dnsFlags = [`--dns=${linkLocalAddress}`, "--dns-search=weave.internal"];
 
-/** By the headings of the table in docs/reference/runtimes.md. `folder` has busybox.tar. */
-export function runtimesOf(lab: MeshLab, folder: string) {
+/** By the headings of the table in docs/reference/runtimes.md. `directory` has busybox.tar. */
+export function runtimesOf(lab: MeshLab, directory: string) {
   return {
     "weave attach": attachRuntime(lab),
     Docker: dockerRuntime(lab),
-    Compose: composeRuntime(lab, folder),
+    Compose: composeRuntime(lab, directory),
     "podman 5": podmanRuntime(lab),
-    CNI: cniRuntime(lab, folder),
+    CNI: cniRuntime(lab, directory),
   } satisfies Record<string, Runtime>;
 }
 
 /** Starts Docker and configures both releases of podman, also after a reboot. */
-export async function bootRuntimes(lab: MeshLab, host: string, folder: string): Promise<void> {
-  await lab.ok(host, "mount", "--bind", join(folder, "resolv.conf"), "/etc/resolv.conf");
-  await startDocker(lab, host, folder);
-  await podman5Configure(lab, host, folder);
+export async function bootRuntimes(lab: MeshLab, host: string, directory: string): Promise<void> {
+  await lab.ok(host, "mount", "--bind", join(directory, "resolv.conf"), "/etc/resolv.conf");
+  await startDocker(lab, host, directory);
+  await podman5Configure(lab, host, directory);
 }
 
 /** Installs all runtimes on a new host, with the image and the default network. */
-export async function installRuntimes(lab: MeshLab, host: string, folder: string): Promise<void> {
+export async function installRuntimes(lab: MeshLab, host: string, directory: string): Promise<void> {
   // Independent of the machine's own DNS servers.
-  await writeFile(join(folder, "resolv.conf"), "nameserver 10.99.0.1\n");
-  await bootRuntimes(lab, host, folder);
-  const own = join(folder, host, "podman-4");
+  await writeFile(join(directory, "resolv.conf"), "nameserver 10.99.0.1\n");
+  await bootRuntimes(lab, host, directory);
+  const own = join(directory, host, "podman-4");
   const backend = `[network]\nnetwork_backend = "cni"\ncni_plugin_dirs = ["${own}/bin"]\nnetwork_config_dir = "${own}/net.d"\n`;
   await writeConfiguration(own, "/run/podman-4", backend);
   await cp(await unpackPodman4(), join(own, "podman"));
   await lab.ok(host, "weave", "cni", "install", "--bin-dir", join(own, "bin"), "--conf-dir", join(own, "net.d"));
-  for (const client of [[dockerClient], ["podman"], podman4(folder, host)])
-    await lab.ok(host, ...client, "load", "--quiet", "--input", join(folder, "busybox.tar"));
+  for (const client of [[dockerClient], ["podman"], podman4(directory, host)])
+    await lab.ok(host, ...client, "load", "--quiet", "--input", join(directory, "busybox.tar"));
   await lab.ok(host, "podman", "network", "create", "--driver=weave", "weave");
   const hasNetwork = async () => (await lab.exec(host, dockerClient, "network", "inspect", "weave")).status === 0;
   await until(hasNetwork, { what: `Docker's network on ${host}`, everyMs: 300 });
 }
 
 /** Removes podman's containers, whose control groups would outlive the lab. */
-export async function clearRuntimes(lab: MeshLab, hosts: readonly string[], folder: string): Promise<void> {
-  const commands = hosts.flatMap((host) => [["podman"], podman4(folder, host)].map((client) => ({ host, client })));
+export async function clearRuntimes(lab: MeshLab, hosts: readonly string[], directory: string): Promise<void> {
+  const commands = hosts.flatMap((host) => [["podman"], podman4(directory, host)].map((client) => ({ host, client })));
   await Promise.allSettled(commands.map(({ host, client }) => lab.exec(host, ...client, "rm", "-af", "--time=0")));
 }
 
 /** The command of Debian 12's podman, which calls CNI plugins. */
-function podman4(folder: string, host: string): readonly string[] {
-  const own = join(folder, host, "podman-4");
+function podman4(directory: string, host: string): readonly string[] {
+  const own = join(directory, host, "podman-4");
   const files = [`CONTAINERS_CONF=${own}/etc/containers.conf`, `CONTAINERS_STORAGE_CONF=${own}/etc/storage.conf`];
   return ["env", ...files, join(own, "podman")];
 }
@@ -138,7 +138,7 @@ function dockerRuntime(lab: MeshLab): Runtime {
   return { ...docker, id, namespace: id, nameLabel: "app", start };
 }
 
-function composeRuntime(lab: MeshLab, folder: string): Runtime {
+function composeRuntime(lab: MeshLab, directory: string): Runtime {
   const id = "compose";
   const docker = commandsOf(lab, () => [dockerClient]);
   const described = ({ isSeparate, hasRoute, pool }: Service) => ({
@@ -151,7 +151,7 @@ function composeRuntime(lab: MeshLab, folder: string): Runtime {
   });
   const networks = { default: { name: "weave", external: true }, inner: { driver: "weave", ipam: { driver: "null" } } };
   async function start(host: string, wanted: readonly Service[]): Promise<void> {
-    const project = join(folder, host, id);
+    const project = join(directory, host, id);
     await mkdir(project, { recursive: true });
     const services = Object.fromEntries(wanted.map((service) => [service.name, described(service)]));
     await writeFile(join(project, "compose.yaml"), JSON.stringify({ services, networks }));
@@ -189,9 +189,9 @@ function podmanRuntime(lab: MeshLab): Runtime {
 }
 
 /** Labels are a part of a CNI network's configuration, so each container has its own. */
-function cniRuntime(lab: MeshLab, folder: string): Runtime {
+function cniRuntime(lab: MeshLab, directory: string): Runtime {
   const id = "cni";
-  const podman = commandsOf(lab, (host) => podman4(folder, host));
+  const podman = commandsOf(lab, (host) => podman4(directory, host));
   const addresses = new Map<string, string>();
   const named = async (host: string, name: string, starting: Promise<unknown>) => {
     await starting;
@@ -211,7 +211,7 @@ function cniRuntime(lab: MeshLab, folder: string): Runtime {
       for (const { name, isSeparate } of services) {
         const place = isSeparate ? { network: id } : { isDefaultGateway: true, ipMasq: true };
         const plugins = [{ type: "weave-net", ...place, args: { cni: { labels: [{ key: "app", value: name }] } } }];
-        const file = join(folder, host, "podman-4/net.d", `${name}.conflist`);
+        const file = join(directory, host, "podman-4/net.d", `${name}.conflist`);
         await writeFile(file, JSON.stringify({ cniVersion: "1.0.0", name, plugins }));
         await named(host, name, podman.run(host, name, [`--network=${name}`, ...dnsFlags]));
       }

@@ -49,9 +49,9 @@ export async function startCluster(lab: ContainerLab, port: number) {
         `--secret-file=${secret}`,
         `--reclaim-after=${reclaimAfterSeconds}s`,
       ),
-    /** Its plugins and their configuration go below `folder/HOST`. Returns when the log has the event `awaited`. */
+    /** Its plugins and their configuration go below `directory/HOST`. Returns when the log has the event `awaited`. */
     async startRouter(host: string, flags: string, awaited = "ready"): Promise<LabProgram> {
-      const variables = [`WEAVE_KUBE_SERVER=${url}`, `NODE_NAME=${host}`, `WEAVE_CNI_ROOT=${lab.folder}/${host}`];
+      const variables = [`WEAVE_KUBE_SERVER=${url}`, `NODE_NAME=${host}`, `WEAVE_CNI_ROOT=${lab.directory}/${host}`];
       const router = lab.start(host, "env", ...variables, "weave", "launch", "--foreground", ...flags.split(" "));
       await until(async () => router.stderr().includes(` ${awaited} `), { what: `the router of ${host}` });
       return router;

@@ -35,7 +35,7 @@ export async function homesLab(kinds: readonly NatKind[], launchFlags: readonly 
       throw error;
     });
   const contacts = (host: string) => {
-    using store = new DatabaseSync(join(hostNamed(lab, host).folder, "state/weave.db"), {
+    using store = new DatabaseSync(join(hostNamed(lab, host).directory, "state/weave.db"), {
       readOnly: true,
       timeout: 10_000,
     });

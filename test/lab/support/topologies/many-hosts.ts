@@ -208,7 +208,7 @@ export class ManyHosts implements AsyncDisposable {
 
   /** The names of the warnings and errors in the host's log, from all its launches, each with its code if it has one. */
   warnings(host: string): readonly string[] {
-    const log = readFileSync(join(hostNamed(this.#lab, host).folder, "log/router.log"), "utf8");
+    const log = readFileSync(join(hostNamed(this.#lab, host).directory, "log/router.log"), "utf8");
     return Array.from(log.matchAll(/^\{"level":[456]0,.*\}$/gm), ([line]) => {
       const { msg, code } = JSON.parse(line) as { readonly msg: string; readonly code?: string };
       return code === undefined ? msg : `${msg} (${code})`;
@@ -216,7 +216,7 @@ export class ManyHosts implements AsyncDisposable {
   }
 
   routerPid(host: string): number {
-    return Number(readFileSync(join(hostNamed(this.#lab, host).folder, "run/router.pid"), "utf8"));
+    return Number(readFileSync(join(hostNamed(this.#lab, host).directory, "run/router.pid"), "utf8"));
   }
 
   /** On a real host /run is in memory. In a lab it may be on the disk, where the router's writes there would count. */
@@ -230,7 +230,7 @@ export class ManyHosts implements AsyncDisposable {
   #setNiceness(host: string, niceness: number): void {
     try {
       // A router writes its own process id only when it has started, so it is found through its supervisor.
-      const pid = Number(readFileSync(join(hostNamed(this.#lab, host).folder, "run/supervisor.pid"), "utf8"));
+      const pid = Number(readFileSync(join(hostNamed(this.#lab, host).directory, "run/supervisor.pid"), "utf8"));
       for (const child of readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").match(/\d+/g) ?? [])
         setPriority(Number(child), niceness);
       // With autogroups, the scheduler compares whole sessions first (sched(7)).

@@ -61,7 +61,7 @@ export async function twoHomes(name: string) {
     async startGateway(host: string, protocol: MappingProtocol, ...lines: string[]) {
       await stopGateway(host);
       await onGateway(host, `nft '${miniupnpdRules(protocol)}'`);
-      const file = join(hostNamed(lab, host).folder, "miniupnpd.conf");
+      const file = join(hostNamed(lab, host).directory, "miniupnpd.conf");
       writeFileSync(file, [miniupnpdSettings(protocol), ...lines, ""].join("\n"));
       const command = [join(unpacked, "usr/sbin/miniupnpd"), "-d", "-f", file, "-P", `${file}.pid`];
       const daemon = spawn("ip", [...inGateway(host), ...command], { stdio: "ignore" });

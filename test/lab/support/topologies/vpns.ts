@@ -25,8 +25,8 @@ export async function startTailnet(lab: ContainerLab) {
   const builder = fileURLToPath(new URL("../../../bench/tailscale.sh", import.meta.url));
   const programs = (await run("sh", [builder])).stdout.trim();
   const daemons = new Map<string, LabProgram>();
-  const folderOf = (host: string) => join(lab.folder, `${host}-tailscale`);
-  const socketOf = (host: string) => `--socket=${folderOf(host)}.sock`;
+  const directoryOf = (host: string) => join(lab.directory, `${host}-tailscale`);
+  const socketOf = (host: string) => `--socket=${directoryOf(host)}.sock`;
   const tailscale = (host: string, words: string) => lab.sh(host, `${programs}/tailscale ${socketOf(host)} ${words}`);
   lab.start("h1", `${programs}/tailscale-control`, server);
 
@@ -35,7 +35,7 @@ export async function startTailnet(lab: ContainerLab) {
     tailscale,
     /** Starts tailscaled with its default firewall rules and DNS, and waits until it is logged in. */
     async start(host: string): Promise<void> {
-      const own = folderOf(host);
+      const own = directoryOf(host);
       const daemon = [`${programs}/tailscaled`, socketOf(host), `--statedir=${own}`, "--port=41641"];
       daemons.set(host, lab.start(host, "unshare", "--mount", "sh", "-ec", confinement, "sh", own, ...daemon));
       const answers = () => tailscale(host, "status --json").then(Boolean, () => false);
@@ -54,7 +54,7 @@ export interface WireGuardOptions {
 
 /** Connects the hosts to the hub h1 with wg-quick. The hub forwards nothing but weave's port. */
 export async function startWireGuard(lab: ContainerLab, hosts: readonly string[], { network, mtu }: WireGuardOptions) {
-  const tools = `export PATH=${unpacked}/usr/bin:$PATH WG_QUICK_USERSPACE_IMPLEMENTATION=wireguard-go; cd ${lab.folder}`;
+  const tools = `export PATH=${unpacked}/usr/bin:$PATH WG_QUICK_USERSPACE_IMPLEMENTATION=wireguard-go; cd ${lab.directory}`;
   const sh = (host: string, script: string) => lab.sh(host, `${tools}; ${script}`);
   const addressOf = (host: string) => network.replace(/0?\/\d+$/, host.slice(1));
   const peer = (host: string, ...lines: string[]) => ["[Peer]", `PublicKey = $(wg pubkey <${host}.key)`, ...lines];
@@ -70,7 +70,7 @@ export async function startWireGuard(lab: ContainerLab, hosts: readonly string[]
     const own = [`Address = ${addressOf(host)}/${network.split("/")[1]}`, `MTU = ${mtu}`, "ListenPort = 51820"];
     const lines = ["[Interface]", `PrivateKey = $(cat ${host}.key)`, ...own, ...peers];
     // wireguard-go has its control socket in /run.
-    await giveOwnRun(lab, host, lab.folder);
+    await giveOwnRun(lab, host, lab.directory);
     await sh(host, `umask 077; cat >${host}/wg0.conf <<END\n${lines.join("\n")}\nEND`);
     await wgQuick(host, "up");
   }

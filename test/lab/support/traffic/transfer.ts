@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { execPath } from "node:process";
 import { expect } from "vitest";
 import { labSetLine } from "../../../../weave-cli/lab/link.ts";
-import { labFolder } from "../../../../weave-cli/lab/state.ts";
+import { labDirectory } from "../../../../weave-cli/lab/state.ts";
 import type { MeshLab } from "../mesh-lab.ts";
 
 const port = 5001;
@@ -27,7 +27,7 @@ export async function expectUnchanged(
   addresses: readonly string[],
   bytes = 1 << 20,
 ) {
-  const [file, content] = [join(labFolder(lab.name), `bulk-${from}`), randomBytes(bytes)];
+  const [file, content] = [join(labDirectory(lab.name), `bulk-${from}`), randomBytes(bytes)];
   await writeFile(file, content);
   for (const address of addresses) {
     const receiver = lab.start(to, execPath, "-e", hashReceiver);

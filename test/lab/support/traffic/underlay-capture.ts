@@ -16,7 +16,7 @@ export interface Capture {
 }
 
 export class UnderlayCapture {
-  readonly #folder: Promise<string> = mkdtemp(join(tmpdir(), "weave-capture-"));
+  readonly #directory: Promise<string> = mkdtemp(join(tmpdir(), "weave-capture-"));
   readonly #running: Promise<ChildProcess>;
   #said = "";
   #givenUp = false;
@@ -38,7 +38,7 @@ export class UnderlayCapture {
     await sleep(2_100);
     await stopped(tcpdump, "SIGINT");
     if (!/\b0 packets dropped by kernel/.test(this.#said)) throw new Error(`the capture has holes: ${this.#said}`);
-    const bytes = await readFile(join(await this.#folder, "pcap"));
+    const bytes = await readFile(join(await this.#directory, "pcap"));
     await this.remove();
     return { bytes };
   }
@@ -47,11 +47,11 @@ export class UnderlayCapture {
   async remove(): Promise<void> {
     this.#givenUp = true;
     await this.#running.then((tcpdump) => stopped(tcpdump, "SIGKILL")).catch(() => {});
-    await rm(await this.#folder, { recursive: true, force: true });
+    await rm(await this.#directory, { recursive: true, force: true });
   }
 
   async #begin(netns: string): Promise<ChildProcess> {
-    const file = join(await this.#folder, "pcap");
+    const file = join(await this.#directory, "pcap");
     const deadline = performance.now() + 60_000;
     for (;;) {
       if (this.#givenUp || performance.now() > deadline)
