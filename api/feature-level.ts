@@ -34,7 +34,7 @@ const namesShown = 10;
 type Hosts = readonly { readonly name: string; readonly state: string; readonly featureLevel: number }[];
 
 function namesBelow(level: number, hosts: Hosts): readonly string[] {
-  return hosts.flatMap((host) => (host.state !== "ejected" && host.featureLevel < level ? host.name : [])).toSorted();
+  return hosts.flatMap((host) => (host.state !== "removed" && host.featureLevel < level ? host.name : [])).toSorted();
 }
 
 /**

@@ -4,7 +4,7 @@ import { hostArgument } from "./host-label.ts";
 
 test("a name means the member, although an ejected host had it too", () => {
   const [old, member] = [
-    { id: "1", name: "vps", state: "ejected" },
+    { id: "1", name: "vps", state: "removed" },
     { id: "2", name: "vps", state: "member" },
   ];
   expect([old, member].map((host) => hostArgument(host, [old, member]))).toEqual(["1", "vps"]);

@@ -28,6 +28,6 @@ export const hostLabel = hostLabels([]);
  * id if the name has unusual characters or another of the `hosts` has it too. Names of ejected hosts do not count.
  */
 export function hostArgument(host: Named, hosts: Iterable<Named & { readonly state?: string }>): string | null {
-  const label = hostLabels([...hosts].filter(({ state }) => state !== "ejected"))(host);
+  const label = hostLabels([...hosts].filter(({ state }) => state !== "removed"))(host);
   return /^\w[\w.-]*$/.test(label) ? label : host.id;
 }

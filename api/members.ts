@@ -37,7 +37,7 @@ const MemberView = v.object({
   key: v.string(),
   id: v.string(),
   name: v.string(),
-  state: v.picklist(["admin", "member", "ejected"]),
+  state: v.picklist(["admin", "member", "removed"]),
   by: about(v.nullable(v.string()), "The admin that admitted or ejected the host."),
   at: time,
   reachable: v.boolean(),

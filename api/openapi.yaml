@@ -410,7 +410,7 @@ paths:
                         key: {type: string}
                         id: {type: string}
                         name: {type: string}
-                        state: {enum: [admin, member, ejected], type: string}
+                        state: {enum: [admin, member, removed], type: string}
                         by:
                           anyOf: [{type: string}, {type: "null"}]
                           description: The admin that admitted or ejected the host.
@@ -7444,10 +7444,10 @@ components:
                 description: The number of the host's addresses that are in use, according to the ring's records.
               share: {type: number, description: "The host's share of the mesh's range, from 0 to 1."}
               reachable: {type: boolean}
-              ejected:
+              removed:
                 type: boolean
-                description: The host is ejected. An admin takes its addresses at the time set in the ejection.
-            required: [id, name, self, addresses, used, share, reachable, ejected]
+                description: The host was removed. An admin takes over its addresses at the time set in the removal.
+            required: [id, name, self, addresses, used, share, reachable, removed]
       required:
         [
           state,

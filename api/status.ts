@@ -175,7 +175,10 @@ export const IpamView = v.object({
       used: about(integer, "The number of the host's addresses that are in use, according to the ring's records."),
       share: about(v.number(), "The host's share of the mesh's range, from 0 to 1."),
       reachable: v.boolean(),
-      ejected: about(v.boolean(), "The host is ejected. An admin takes its addresses at the time set in the ejection."),
+      removed: about(
+        v.boolean(),
+        "The host was removed. An admin takes over its addresses at the time set in the removal.",
+      ),
     }),
   ),
 });

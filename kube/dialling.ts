@@ -60,7 +60,7 @@ function viewOf({ peers, connections, targets }: StatusView): MeshView {
     reachable: new Set(reachable.map(({ key }) => key)),
     // Leave out the targets at which an ejected router answered, so that they are added again: a new Node may have the
     // same address.
-    targets: new Set(targets.filter(({ state }) => state !== "ejected").map(({ target }) => target)),
+    targets: new Set(targets.filter(({ state }) => state !== "removed").map(({ target }) => target)),
     refused: new Set(targets.filter(({ state }) => state === "failed").map(({ target }) => target)),
   };
 }

@@ -29,7 +29,7 @@ export async function enrol(parts: Parts): Promise<Progress> {
   // Fetch the members only if the router is excluded from the mesh. The list can be long, because it has all keys that
   // were ever admitted.
   const members = excluded === null || parts.isBesideHost ? [] : (await router.call("GET /v1/members")).members;
-  if (members.some((member) => member.key === key && member.state === "ejected")) {
+  if (members.some((member) => member.key === key && member.state === "removed")) {
     say("warn", "router-reset", { key, reason: "its key was ejected" });
     await router.call("POST /v1/leave", { force: true });
     return "settled";

@@ -54,7 +54,7 @@ const reported = {
   reportersCluster: "shop" as string | undefined,
   reportedKey: other,
   cluster: "shop" as string | undefined,
-  state: "ejected",
+  state: "removed",
   openInvitation: "stolen",
 };
 

@@ -209,7 +209,7 @@ export class NodeRole implements Feature {
   #assertMayBeNode(host: PeerKey): void {
     const { self, isDedicated, members, settings } = this.#deps;
     const { admission, hosts } = members();
-    const member = hosts.find(({ peer, state }) => peer === host && state !== "ejected");
+    const member = hosts.find(({ peer, state }) => peer === host && state !== "removed");
     if (admission !== "invitation")
       throw refused("a cluster needs a mesh with invitations. To replace a password, run weave admin rotate");
     if (settings().isRouted)

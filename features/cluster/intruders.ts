@@ -49,7 +49,7 @@ export function intrudersFeature(deps: IntrudersDeps): Feature & { thefts(): rea
     const intruders = hosts.filter(({ peer, state, terms: { cluster }, invitation }) => {
       // A node may report only the members of its own cluster.
       const isReported = all.some(([{ host }, keys]) => deps.clusterOf(host) === cluster && keys.includes(peer));
-      return cluster !== undefined && isReported && (state !== "ejected" || isOpen(invitation));
+      return cluster !== undefined && isReported && (state !== "removed" || isOpen(invitation));
     });
     return Array.from(
       Map.groupBy(intruders, ({ terms }) => terms.cluster as string),

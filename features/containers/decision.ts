@@ -158,7 +158,7 @@ function withIpv6(text: string, ipv6Prefix: Uint8Array | undefined): readonly st
 function readHosts(deps: Deps): ReadonlyMap<PeerKey, MeshHost> {
   const { self, present, clusterOf, hasNodeRole } = deps;
   const peers = deps.peers();
-  const hosts = deps.members().hosts.filter(({ state }) => state !== "ejected");
+  const hosts = deps.members().hosts.filter(({ state }) => state !== "removed");
   return new Map(
     hosts.map(({ peer: key, id, name, terms }) => {
       // This host's root may have accepted fewer networks than the admins have granted.

@@ -18,7 +18,7 @@ test.each([
   ["an admin", { state: "admin", terms: {} }, ["private", "common", "failures"]],
   ["a member", { state: "member", terms: {} }, ["common", "failures"]],
   ["a confined host", { state: "member", terms: { networks: [] } }, []],
-  ["a removed host", { state: "ejected", terms: {} }, []],
+  ["a removed host", { state: "removed", terms: {} }, []],
   ["a stranger", { peer: home, state: "member", terms: {} }, []],
 ])("the facts that %s gets", async (_requester, member, expected) => {
   const sent = Promise.withResolvers<FeatureInput>();

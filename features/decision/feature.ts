@@ -154,7 +154,7 @@ export class Decisions implements Feature {
   /** A confined host gets no facts, because they name the containers and addresses of other networks. */
   async #factsFor(requester: PeerKey): Promise<object> {
     const { self, members, isAdmin } = this.#deps;
-    const member = members().hosts.find(({ peer, state }) => peer === requester && state !== "ejected");
+    const member = members().hosts.find(({ peer, state }) => peer === requester && state !== "removed");
     if (member === undefined || member.terms.networks !== undefined) return {};
     await this.#refresh();
     const snapshot = this.local();

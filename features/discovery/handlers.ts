@@ -87,7 +87,7 @@ function assertServable({ confinement }: Deps, network: string): void {
 /** Binds an approval to the key of the host that a user names. @throws DISCOVERY_REFUSED, PEER_UNKNOWN, PEER_AMBIGUOUS */
 function approvalOf(deps: Deps, host: string, network: string) {
   const key = deps.peerKeyOf(host);
-  const member = deps.members().hosts.find(({ peer, state }) => peer === key && state !== "ejected");
+  const member = deps.members().hosts.find(({ peer, state }) => peer === key && state !== "removed");
   if (member === undefined)
     throw refusal(network, `cannot approve ${host}: it is not a member. weave host ls lists the members`);
   const { name, terms } = member;

@@ -57,9 +57,9 @@ export class DiscoveryViews {
   host({ key, name: approvedAs }: DiscoveryApproval, network: string): ApprovedHostView {
     const { members, mayUseNetwork, reachable } = this.#deps;
     const { hosts } = members();
-    const { name = approvedAs, state = "ejected" } = hosts.find(({ peer }) => peer === key) ?? {};
-    if (state === "ejected") {
-      const isTaken = hosts.some((host) => host.state !== "ejected" && host.name.toLowerCase() === name.toLowerCase());
+    const { name = approvedAs, state = "removed" } = hosts.find(({ peer }) => peer === key) ?? {};
+    if (state === "removed") {
+      const isTaken = hosts.some((host) => host.state !== "removed" && host.name.toLowerCase() === name.toLowerCase());
       return { name, key, state: isTaken ? "replaced" : "removed" };
     }
     if (!mayUseNetwork(key, numberOf(network))) return { name, key, state: "confined" };

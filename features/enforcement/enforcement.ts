@@ -46,7 +46,7 @@ export class Enforcement {
   constructor(deps: EnforcementDeps) {
     this.#deps = deps;
     this.#members = derived({ members: deps.revisions.members }, () =>
-      deps.members().hosts.filter(({ state }) => state !== "ejected"),
+      deps.members().hosts.filter(({ state }) => state !== "removed"),
     );
   }
 

@@ -135,7 +135,7 @@ export class FeatureLevels implements Feature {
   #members() {
     const { members, values, self } = this.#deps;
     return members()
-      .hosts.filter(({ state }) => state !== "ejected")
+      .hosts.filter(({ state }) => state !== "removed")
       .map((host) => ({
         ...host,
         featureLevel: host.peer === self ? featureLevel : announcedLevel(values, host.peer),

@@ -47,7 +47,7 @@ function admin() {
 test("a key can be trusted again, but not after another host has taken the name, and does not pass to that host", async () => {
   const { hosts, trust, trusted } = admin();
   expect([await trust(office, "vps"), await trust(office, "vps")]).toEqual([{ changed: true }, { changed: false }]);
-  hosts.splice(0, 1, { peer: office, name: "vps", state: "ejected" }, { peer: laptop, name: "vps", state: "member" });
+  hosts.splice(0, 1, { peer: office, name: "vps", state: "removed" }, { peer: laptop, name: "vps", state: "member" });
   await expect(trust(office, "vps")).rejects.toMatchObject({ code: "PEER_UNKNOWN" });
   expect(trusted()).toEqual([[office, "vps"]]);
   expect(await trust(laptop, "vps")).toEqual({ changed: true });

@@ -49,6 +49,6 @@ export class MeshFileFeature implements Feature {
   }
 
   #members() {
-    return this.#deps.members().hosts.filter(({ state }) => state !== "ejected");
+    return this.#deps.members().hosts.filter(({ state }) => state !== "removed");
   }
 }

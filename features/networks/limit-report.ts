@@ -50,7 +50,7 @@ export function limitReportFeature(context: FeatureContext): Feature {
     begin: () => controller.start(),
     statusLine() {
       const { hosts, limit } = context.members();
-      const own = hosts.find(({ peer, state }) => peer === context.self && state !== "ejected");
+      const own = hosts.find(({ peer, state }) => peer === context.self && state !== "removed");
       return own && ownNetworksText({ networks: networksView(own.terms.networks), limit: networksView(limit) });
     },
   };

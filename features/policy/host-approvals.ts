@@ -29,7 +29,7 @@ export class HostApprovals {
     this.#trusted = trustedKeys.on(deps);
     this.#mesh = derived({ members: deps.revisions.members }, () => {
       const { hosts, admission } = deps.members();
-      const members = hosts.filter(({ state }) => state !== "ejected");
+      const members = hosts.filter(({ state }) => state !== "removed");
       return { holders: Map.groupBy(members, ({ name }) => name), invites: admission === "invitation" };
     });
     this.names = derived(

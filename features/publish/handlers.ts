@@ -128,7 +128,7 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
         const { name = approval.host, state } = deps.members().hosts.find(({ peer }) => peer === approval.host) ?? {};
         // Hide an ejected host's approvals. A new host may have the same name, and would seem to have these approvals,
         // although it never inherits them.
-        return mayUse(approval) && state !== "ejected"
+        return mayUse(approval) && state !== "removed"
           ? { ...approval, ports: publishedPortsText(approval.ports), host: name }
           : [];
       });
@@ -190,7 +190,7 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
  * its approval then fails with a more specific error.
  */
 function isConfinedFrom(deps: PublishDeps, host: PeerKey, { network }: PublishedService): boolean {
-  const isMember = deps.members().hosts.some(({ peer, state }) => peer === host && state !== "ejected");
+  const isMember = deps.members().hosts.some(({ peer, state }) => peer === host && state !== "removed");
   return isMember && !deps.mayUseNetwork(host, numberOf(network));
 }
 

@@ -88,7 +88,7 @@ export class Admissions {
     if (view.fingerprint !== secret.recoveryKey && hasRing) throw otherMesh([node]);
     if (view.fingerprint !== secret.recoveryKey) return "the router of its node to restart with the new token";
     // Stop here if the router was ejected, because making it an admin by the recovery phrase (below) would undo that.
-    if (view.members.some((member) => member.key === key && member.state === "ejected"))
+    if (view.members.some((member) => member.key === key && member.state === "removed"))
       return "the router of its node to return with a new key";
     if (secret.invitation === undefined && !view.admin) {
       await router.call("POST /v1/members/recover", { phrase: secret.text });
@@ -202,7 +202,7 @@ export class Admissions {
       .catch(({ code, message }: WeaveError) => report(event("warn", "request-failed", { code, reason: message })));
     if (this.#config.named === undefined && intruders.length > 0) throw otherCluster(intruders);
     await this.#config.setNamed(named);
-    return intruders.filter(({ state }) => state !== "ejected");
+    return intruders.filter(({ state }) => state !== "removed");
   }
 
   /**
@@ -234,7 +234,7 @@ export class Admissions {
    * @throws KUBE_CONFIG_INVALID
    */
   #assertOnlyCluster({ secret, nodes }: Round, ours: readonly MemberView[]): void {
-    const first = ours.find(({ key, state }) => key === this.#config.first && state !== "ejected");
+    const first = ours.find(({ key, state }) => key === this.#config.first && state !== "removed");
     if (secret.invitation === undefined || !first) return;
     const claimed = new Set<string | undefined>(nodes.map(({ key }) => key));
     const earlier = ours.filter(({ key, at, reachable }) => reachable && at < first.at && !claimed.has(key));
@@ -280,7 +280,7 @@ function otherCluster(earlier: readonly MemberView[]): Error {
  * one with a router of its own (the node role).
  */
 function isOutside({ state, cluster: dedicatedTo, nodeRole }: MemberView, cluster: string): boolean {
-  return state !== "ejected" && dedicatedTo !== cluster && nodeRole?.cluster !== cluster;
+  return state !== "removed" && dedicatedTo !== cluster && nodeRole?.cluster !== cluster;
 }
 
 /** Returns the cluster's name in the mesh. @throws KUBE_CONFIG_INVALID if the token's invitation is no longer valid */

@@ -9,7 +9,7 @@ const stored = (name: string) => keyOf(name).slice(0, 24);
 
 /** The member `a` runs, and no Node names it. */
 const suspect = {
-  state: "member" as "member" | "admin" | "ejected",
+  state: "member" as "member" | "admin" | "removed",
   reachable: true,
   invitation: "ours",
   nodes: [{ name: "b", key: keyOf("b") }] as Census["nodes"],
@@ -31,20 +31,20 @@ testVariants("a member whose key no Node ever named is an intruder", isIntruder,
   ["invitation", "former", true],
   ["state", "admin", false],
 ]);
-testVariants("an ejected one counts until the token is replaced", isIntruder, { ...suspect, state: "ejected" }, true, [
+testVariants("an ejected one counts until the token is replaced", isIntruder, { ...suspect, state: "removed" }, true, [
   ["invitation", "former", false],
   ["stored", [stored("a")], false],
 ]);
 testVariants("a new installation suspects only what runs", isIntruder, { ...suspect, stored: undefined }, true, [
   ["reachable", false, false],
-  ["state", "ejected", false],
+  ["state", "removed", false],
   ["nodes", [{ name: "a", key: undefined }], false],
   ["nodes", [{ name: "b", key: undefined }], true],
   ["nodes", [{ name: "a", key: keyOf("b") }], true],
 ]);
 
 test("keys stay while their admission may be under way, and go with the token that admitted them", () => {
-  const gone = { name: "a", key: keyOf("a"), state: "ejected", reachable: false, invitation: "ours" } as const;
+  const gone = { name: "a", key: keyOf("a"), state: "removed", reachable: false, invitation: "ours" } as const;
   const census = { nodes: [], members: [gone], invitation: "ours" };
   const keys = [stored("a"), stored("b")];
   expect(namedKeys(keys, census)).toEqual(keys);

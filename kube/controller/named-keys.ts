@@ -54,7 +54,7 @@ export function intrudersAmong<Found extends Member>(
 }
 
 function isRelevant(member: Member, invitation: string): boolean {
-  return member.state === "member" || (member.state === "ejected" && member.invitation === invitation);
+  return member.state === "member" || (member.state === "removed" && member.invitation === invitation);
 }
 
 /**
@@ -65,6 +65,6 @@ function isRelevant(member: Member, invitation: string): boolean {
 function presumedNodes({ nodes, members }: Census): readonly string[] {
   const silent = new Set(nodes.flatMap(({ key, name }) => (key === undefined ? asHostName(name) : [])));
   return members
-    .filter(({ state, reachable, name }) => state === "ejected" || !reachable || silent.has(name))
+    .filter(({ state, reachable, name }) => state === "removed" || !reachable || silent.has(name))
     .map(({ key }) => shortened(key));
 }

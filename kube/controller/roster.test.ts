@@ -13,7 +13,7 @@ const host = (name: string, key: string, state: MemberView["state"] = "member", 
 });
 
 test("only new keys are admitted: not an ejected one, and not that of a host outside the cluster", () => {
-  const hosts = [host("a", "1"), host("b", "2", "ejected"), host("laptop", "0", "member", "other")];
+  const hosts = [host("a", "1"), host("b", "2", "removed"), host("laptop", "0", "member", "other")];
   const nodes = [node("a", "1"), node("b", "2"), node("c", "0"), node("d"), node("e", "5")];
   expect(newcomers(nodes, hosts, "shop")).toEqual([{ name: "e", key: "5" }]);
 });
@@ -22,7 +22,7 @@ test.each(["a", "a".repeat(200)])("a node that keeps changing its key waits unti
   const short = name.slice(0, 63);
   const nodes = [node(name, "3")];
   expect(newcomers(nodes, [host(short, "1"), host(short, "2")], "shop")).toEqual([]);
-  expect(newcomers(nodes, [host(short, "1", "ejected"), host(short, "2")], "shop")).toHaveLength(1);
+  expect(newcomers(nodes, [host(short, "1", "removed"), host(short, "2")], "shop")).toHaveLength(1);
 });
 
 test("that holds also for a node whose name another host has", () => {
@@ -32,7 +32,7 @@ test("that holds also for a node whose name another host has", () => {
 
 test("a member departs when its Node was gone at every look for long enough", () => {
   const departures = new Departures(100);
-  const hosts = [host("a", "1"), host("b", "2", "ejected")];
+  const hosts = [host("a", "1"), host("b", "2", "removed")];
   expect(departures.update(0, [], hosts)).toEqual([]);
   expect(departures.update(50, [node("a", "1")], hosts)).toEqual([]);
   expect(departures.update(100, [], hosts)).toEqual([]);
@@ -65,7 +65,7 @@ test("routers that still run depart one at a time, the earliest first, and the o
 test.each([
   ["member", "shop", []],
   ["member", "bank", ["a-2"]],
-  ["ejected", "bank", ["a"]],
+  ["removed", "bank", ["a"]],
 ] as const)(
   "two former keys in the state %s and the cluster %s leave the node a the names %j",
   (state, cluster, names) => {

@@ -30,7 +30,7 @@ export function newcomers(
   const known = new Set(hosts.map(({ key }) => key));
   const ours = hosts.filter((host) => host.cluster === cluster);
   const former = Map.groupBy(unclaimed(nodes, ours), ({ name }) => name);
-  const others = hosts.filter((host) => host.cluster !== cluster && host.state !== "ejected");
+  const others = hosts.filter((host) => host.cluster !== cluster && host.state !== "removed");
   const taken = new Set(others.map(({ name }) => name.toLowerCase()));
   return nodes.flatMap((node) => {
     // Compute the name in the same way as the admin, because the node's former keys are listed under that name.
@@ -89,7 +89,7 @@ export class Departures {
 function unclaimed<Member extends Host>(nodes: readonly Claim[], hosts: readonly Member[]): readonly Member[] {
   const claimed = new Set<string | undefined>(nodes.map(({ key }) => key));
   const silent = new Set(nodes.filter(({ key }) => key === undefined).map(nameOf));
-  return hosts.filter(({ key, name, state }) => state !== "ejected" && !claimed.has(key) && !silent.has(name));
+  return hosts.filter(({ key, name, state }) => state !== "removed" && !claimed.has(key) && !silent.has(name));
 }
 
 function nameOf({ name }: Claim): string {

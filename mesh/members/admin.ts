@@ -483,7 +483,7 @@ export class Admin {
     const { mesh, present, seconds } = this.#context;
     if (recoveryKey?.key !== mesh.recoveryKey)
       return changeRefused("RECOVERY_PHRASE_WRONG", "this recovery phrase was replaced, or belongs to another mesh");
-    if (this.#membership.wasAdmin(this.#self) && this.#membership.standingOf(this.#self).state === "ejected")
+    if (this.#membership.wasAdmin(this.#self) && this.#membership.standingOf(this.#self).state === "removed")
       return changeRefused(
         "NOT_AN_ADMIN",
         "this admin was ejected, so its key may be stolen: run weave reset and join again first",

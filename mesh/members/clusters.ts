@@ -72,7 +72,7 @@ export function nodeKeyRefusal(membership: Membership, node: NamedPeer, cluster:
   if (membership.isMember(node.peer) || mayBecomeNode(membership, node.peer, cluster)) return undefined;
   return changeRefused(
     "NODE_KEY_REFUSED",
-    membership.standingOf(node.peer).state === "ejected"
+    membership.standingOf(node.peer).state === "removed"
       ? `the key of ${node.name} was ejected. If the node does not return with a new key by itself, run weave status there`
       : `the key of ${node.name} was in the mesh outside the cluster ${cluster}. To admit it, ${formerMemberRemedy}`,
   );

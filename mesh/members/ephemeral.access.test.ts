@@ -274,7 +274,7 @@ function ejectedBySubstitute() {
   other.exchange(issuer);
   together([other, member, second]);
   together([other, member, second], 600_000);
-  expect(other.states()).toContain("h4 ejected");
+  expect(other.states()).toContain("h4 removed");
   const takersAfterTwoDays = () => {
     together([issuer], 2 * dayMs);
     together([other]);
@@ -287,7 +287,7 @@ test("of two admins that both eject a host, only the one that admitted it takes 
   const { issuer, member, together, takersAfterTwoDays } = ejectedBySubstitute();
   together([issuer, member]);
   together([issuer, member], 600_000);
-  expect([issuer.states().includes("h4 ejected"), takersAfterTwoDays()]).toEqual([true, ["h1"]]);
+  expect([issuer.states().includes("h4 removed"), takersAfterTwoDays()]).toEqual([true, ["h1"]]);
 });
 
 test("the addresses wait for the admin that admitted the host, or for its dismissal", () => {
@@ -477,7 +477,7 @@ test.each(["ejected", "ejected after its timeout", "confined"])(
     if (action === "confined") issuer.request({ kind: "confine", peer: host.key, name: host.name, networks: [robots] });
     else issuer.request({ ...ejection(host), releaseSeconds: 86_400, keepsToken: true });
     for (const days of [1, 365]) passDays(days);
-    expect(issuer.states()).toContain("h6 ejected");
+    expect(issuer.states()).toContain("h6 removed");
   },
 );
 
@@ -487,20 +487,20 @@ test("the statement that replaces a user's ejection is kept too, because the eje
   issuer.request({ ...ejection(host), keepsToken: true });
   issuer.request({ kind: "admit", peer: host.key, name: host.name });
   for (const days of [1, 365]) passDays(days);
-  expect(issuer.states()).toContain("h6 ejected");
+  expect(issuer.states()).toContain("h6 removed");
 });
 
 test("an ejection stays until the admin that admitted the host has voided its admission", () => {
   const { issuer, other, member, together } = ejectedBySubstitute();
   together([other, member], 365 * dayMs);
-  expect(other.states()).toContain("h4 ejected");
+  expect(other.states()).toContain("h4 removed");
   for (let week = 0; week < 4; week++) {
     together([issuer, other, member], 7 * dayMs);
     issuer.exchange(other);
     other.exchange(issuer);
     expect(other.states()).not.toContain("h4 member");
   }
-  expect(other.states()).not.toContain("h4 ejected");
+  expect(other.states()).not.toContain("h4 removed");
 });
 
 test("a dismissed admin's second appointment does not revive the hosts that its successor has forgotten", () => {

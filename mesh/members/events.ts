@@ -31,7 +31,7 @@ export class MemberEvents {
       if (state === "admin") return event("warn", "admin-appointed", byPhrase);
       const events = before === "admin" ? [event("warn", "admin-dismissed", byPhrase)] : [];
       const facts = { peer, name, by: membership.nameOf(proof.at(-1)?.author ?? peer) };
-      if (state === "ejected") events.push(event("warn", "host-ejected", facts));
+      if (state === "removed") events.push(event("warn", "host-ejected", facts));
       else if (membership.hasLeft(peer)) events.push(event("info", "host-left", facts));
       else if (state === "member" && before !== "admin") events.push(event("info", "host-admitted", facts));
       return events;

@@ -320,7 +320,7 @@ function termsView({ networks, ephemeralSeconds, cluster }: Terms): Pick<MemberV
   };
 }
 
-const states = ["admin", "member", "ejected"];
+const states = ["admin", "member", "removed"];
 
 function hostCalled(parts: MembersOperations, text: string, isEjected = false): NamedPeer {
   const peer = parts.peerKeyOf(text, isEjected);

@@ -149,7 +149,7 @@ export interface MembersStatus {
 
 export interface HostStatus extends NamedPeer {
   readonly id: HostId;
-  readonly state: "admin" | "member" | "ejected";
+  readonly state: "admin" | "member" | "removed";
   /** The admin that admitted or ejected the host. Undefined if the host is an admin itself. */
   readonly by: PeerKey | undefined;
   /** When the record that decides the host's state was signed, as Unix time in seconds. */

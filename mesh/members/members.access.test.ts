@@ -1059,7 +1059,7 @@ test("a new recovery key reports the members that it has no room for", () => {
 });
 
 test.each([
-  [statementsMax - 2, "done", "ejected"],
+  [statementsMax - 2, "done", "removed"],
   [statementsMax - 1, "ADMIN_FULL", "member"],
 ])("an admin with %i records never displaces an admission by an ejection: %s", (count, code, state) => {
   const [byUser, automatic] = [meshWith(["second", about()]), meshWith(["second", about()])];

@@ -199,7 +199,7 @@ test("a host that a dismissed admin ejected keeps its addresses for a day, and t
   successor.exchange(stolen);
   successor.request({ kind: "recover", recoveryKey, dismiss: [stolen.key] });
   successor.members.step(0, { kind: "peers", present: new Set([successor.key]) });
-  expect(successor.states()).toContain("h3 ejected");
+  expect(successor.states()).toContain("h3 removed");
   expect(successor.members.mayTakeOver(member.key)).toBe(false);
   expect(successor.request({ kind: "admit", peer: member.key, name: "h3" })).toBe("done");
 });
@@ -295,7 +295,7 @@ test("a host with the password becomes an admin to eject another one, which stay
   second.exchange(first);
   second.launch({ password });
   expect(second.request(ejection(first))).toBe("NOT_AN_ADMIN");
-  expect(second.states()).toEqual(["h1 admin", "h2 ejected"]);
+  expect(second.states()).toEqual(["h1 admin", "h2 removed"]);
   expect(first.meet(second)[0]).toBe("ejected");
 });
 
@@ -343,7 +343,7 @@ test("an ejected host that appointed itself with a stolen phrase is ejected unde
   thief.request({ kind: "recover", recoveryKey, dismiss: [] });
   for (const host of [first, thief]) second.exchange(host);
   second.request({ kind: "replace-key", recoveryKey: newKey });
-  expect(second.states()).toEqual(["h1 member", "h2 admin", "h3 ejected"]);
+  expect(second.states()).toEqual(["h1 member", "h2 admin", "h3 removed"]);
 });
 
 test("the key of an ejected admin is not appointed again", () => {
@@ -475,7 +475,7 @@ test("a cluster's token admits and ejects its own nodes, and has no power over o
   expect(clusters).toEqual([undefined, undefined, "shop", "shop", "blog"]);
   expect(admin.states()).toEqual(["h1 admin", "h2 member", "h2-2 member", "h3 member", "h5 member"]);
   vouch(second, true);
-  expect(admin.states()).toContain("h2-2 ejected");
+  expect(admin.states()).toContain("h2-2 removed");
   node.exchange(admin);
   node.wait();
   expect([vouch(second), vouch(second, true)]).toEqual(["NODE_KEY_REFUSED", "done"]);

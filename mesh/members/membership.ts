@@ -32,7 +32,7 @@ type AdminRecord = SignedRecord<AdminStatement>;
 
 /** Whether a host may take part, and which admin decided that. */
 export interface Standing {
-  readonly state: "admin" | "member" | "ejected" | "unknown";
+  readonly state: "admin" | "member" | "removed" | "unknown";
   /** The records that prove the state to another host. In the state `unknown` there are some only if the host left. */
   readonly proof: readonly MemberRecord[];
   /** The terms of the host's membership, as this host enforces them. Of these, only `cluster` applies to an admin. */
@@ -157,7 +157,7 @@ export class Membership {
     }
     const { ejected, left } = first.statement.value;
     const proof = [first.admin, first.statement];
-    if (ejected) return { state: "ejected", proof, terms };
+    if (ejected) return { state: "removed", proof, terms };
     return { state: left ? "unknown" : "member", proof, terms };
   }
 
@@ -305,7 +305,7 @@ export class Membership {
    */
   ejectionOf(peer: PeerKey): HostRecord | undefined {
     const { state, proof } = this.standingOf(peer);
-    return state === "ejected" || state === "unknown" ? (proof.at(-1) as HostRecord) : undefined;
+    return state === "removed" || state === "unknown" ? (proof.at(-1) as HostRecord) : undefined;
   }
 
   /** All hosts that have a statement or were ever admins. */

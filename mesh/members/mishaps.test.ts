@@ -117,7 +117,7 @@ test("a crash during a dismissal loses no member and undoes no ejection", () => 
   afterEachCrash(
     member,
     () => member.request({ kind: "recover", recoveryKey, dismiss: [first.key, second.key] }),
-    () => expect(member.states().join()).toMatch(/^h1 \w+,h2 \w+,h3 \w+,h4 ejected$/),
+    () => expect(member.states().join()).toMatch(/^h1 \w+,h2 \w+,h3 \w+,h4 removed$/),
   );
 });
 

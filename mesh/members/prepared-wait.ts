@@ -205,7 +205,7 @@ export class PreparedWait implements Machine<PreparedWaitInput, PreparedWaitOutp
   #survey(): Survey {
     const deps = this.#deps;
     const { hosts } = deps.members();
-    const others = hosts.filter(({ peer, state }) => peer !== this.#self && state !== "ejected");
+    const others = hosts.filter(({ peer, state }) => peer !== this.#self && state !== "removed");
     const differing = new Set(deps.differingNeighbours());
     const hasSentAll = (peer: PeerKey) => deps.hasAnswered(peer) && !differing.has(peer);
     const tookPart = ({ peer, state }: (typeof hosts)[number]) => state !== "admin" || deps.hasRun(peer);

@@ -96,7 +96,7 @@ function handlersOf(
             ...versions.aboutHosts(new Set(hosts?.map((host) => peerKeyOf(host)))),
           ],
     "POST /v1/applied": async ({ records = versions.written(), hosts, except, timeoutMs }, signal) => {
-      const all = () => members().hosts.flatMap(({ peer, state }) => (state === "ejected" ? [] : peer));
+      const all = () => members().hosts.flatMap(({ peer, state }) => (state === "removed" ? [] : peer));
       const asked = new Set(hosts?.map((host) => peerKeyOf(host)) ?? [machines.self, ...all()]);
       for (const host of except) asked.delete(peerKeyOf(host));
       const listed = Array.from(asked, (key) => ({ id: machines.idOf(key), name: machines.members.nameOf(key) }));

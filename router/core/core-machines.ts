@@ -92,7 +92,7 @@ export function createMachines(deps: RouterDeps, options: RouterOptions) {
     return id;
   };
   const labelOf = (peer: PeerKey) =>
-    hostLabels(members.status().hosts.filter(({ state }) => state !== "ejected"))({
+    hostLabels(members.status().hosts.filter(({ state }) => state !== "removed"))({
       id: idOf(peer),
       name: members.nameOf(peer),
     });

@@ -11,7 +11,7 @@ const joinAgain = {
 /** Returns why the mesh refuses this host, with a remedy. Undefined if it is a member, or waits for its admission. */
 export function exclusionOf({ members, mesh }: Pick<RouterStatus, "members" | "mesh">): string | undefined {
   const own = members.hosts.find(({ peer }) => peer === mesh.key);
-  if (own?.state === "ejected") {
+  if (own?.state === "removed") {
     const admin = members.hosts.find(({ peer }) => peer === own.by)?.name || "an admin";
     return `${admin} ejected this host from the mesh. To join again, ${joinAgain[members.admission]}. After a mistake, run \`weave host readmit ${own.id}\` on ${admin}`;
   }

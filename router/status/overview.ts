@@ -79,7 +79,7 @@ export class Overview implements Feature {
     const hosts = [...knownHosts(status)].flatMap(([key, named]) => {
       const member = members.get(key);
       const isUp = isConnected(status, key);
-      if (!isUp && (member ? member.state === "ejected" : !inUse.has(key))) return [];
+      if (!isUp && (member ? member.state === "removed" : !inUse.has(key))) return [];
       const downSince = isUp ? null : (this.#downSince[key] ?? this.#platform.unixMs());
       const { ephemeralSeconds, networks } = member?.terms ?? {};
       return { key, ...named, downSince, ephemeral: ephemeralSeconds !== undefined, confined: networks !== undefined };

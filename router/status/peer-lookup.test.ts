@@ -10,11 +10,11 @@ const host = (digit: string, name: string, state = "member") => ({
   state,
 });
 const hosts = [
-  host("1", "office", "ejected"),
+  host("1", "office", "removed"),
   host("2", "office"),
   host("3", "db"),
   host("4", "DB"),
-  host("5", "old", "ejected"),
+  host("5", "old", "removed"),
 ];
 const status = {
   members: { hosts },

@@ -17,7 +17,7 @@ export function resolvePeerKey(status: RouterStatus, peer: string, isEjected = f
     ...named,
     reachable: isConnected(status, key),
   }));
-  const found = findHost(peer, known, ({ key }) => (states.get(key) === "ejected") === isEjected);
+  const found = findHost(peer, known, ({ key }) => (states.get(key) === "removed") === isEjected);
   if (found) return found.key;
   throw apiError("PEER_UNKNOWN", `no host is called ${peer}; weave host ls lists the hosts`, { peer });
 }

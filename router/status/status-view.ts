@@ -298,7 +298,7 @@ export function reasonOf({ reason }: ConnectionStatus): string {
 
 function targetView(target: string, { connections, ejectedTargets }: RouterStatus["mesh"]): TargetView {
   if (ejectedTargets?.has(target))
-    return { target, state: "ejected", reason: "not dialled, because its host was ejected", retryInMs: null };
+    return { target, state: "removed", reason: "not dialled, because its host was ejected", retryInMs: null };
   const connection = connections.find((candidate) => candidate.target === target);
   if (!connection) return { target, state: "connected otherwise", reason: "", retryInMs: null };
   return { target, state: connection.state, reason: reasonOf(connection), retryInMs: connection.retryInMs ?? null };
@@ -309,7 +309,7 @@ function ipamView(
   named: (key: PeerKey) => HostWithName,
   otherMeshes: readonly OtherMeshView[],
 ): IpamView {
-  const ejected = new Set(members.hosts.filter(({ state }) => state === "ejected").map(({ peer }) => peer));
+  const ejected = new Set(members.hosts.filter(({ state }) => state === "removed").map(({ peer }) => peer));
   const owners = ipam.owners.map((owner) => ({
     ...named(owner.key),
     self: owner.key === mesh.key,
@@ -317,7 +317,7 @@ function ipamView(
     used: owner.used,
     share: owner.percent / 100,
     reachable: owner.reachable,
-    ejected: ejected.has(owner.key),
+    removed: ejected.has(owner.key),
   }));
   return {
     state: ipam.state,

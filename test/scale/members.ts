@@ -41,7 +41,7 @@ export function eject(admin: Host, { identity, name }: Host): void {
 /** The host knows of the ejection, has no connection to the ejected host, and removed it from its datapath process. */
 export function refuses({ members, router, twin }: Host, { identity }: Host): boolean {
   return (
-    members.some(({ peer, state }) => peer === identity.key && state === "ejected") &&
+    members.some(({ peer, state }) => peer === identity.key && state === "removed") &&
     !(twin as LightDatapath).hasPeer(identity.key) &&
     !router?.status().mesh.connections.some(({ peer, state }) => peer === identity.key && state === "established")
   );

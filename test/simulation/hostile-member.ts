@@ -268,7 +268,7 @@ class Attacker {
   }
 
   #ejectedVictimOn(host: Host): string | undefined {
-    const isEjected = shownOn(host, this.#victimKey)?.state === "ejected";
+    const isEjected = shownOn(host, this.#victimKey)?.state === "removed";
     const wasWanted = this.#world.operator.wasEverEjected(this.#victimKey);
     return isEjected && !wasWanted ? `shows ${this.#victim.name} as ejected by a hostile member` : undefined;
   }

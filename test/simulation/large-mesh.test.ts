@@ -97,7 +97,7 @@ describe(`${size} hosts with ${connectionLimit} connections each`, { timeout }, 
     const { key } = newcomer.identity;
     world.operator.start({ kind: "eject", host: newcomer.index, releaseSeconds: 86_400 });
     const refuses = (host: Host) =>
-      shownOn(host, key)?.state === "ejected" &&
+      shownOn(host, key)?.state === "removed" &&
       !host.router?.status().mesh.connections.some(({ peer, state }) => peer === key && state === "established");
     expect(world.runUntil(() => world.runningHosts.every(refuses), 3_000)).toBe(true);
   });

@@ -48,10 +48,10 @@ export class MembersChecker {
     for (const host of world.runningHosts) {
       for (const { identity, name } of world.runningHosts) {
         const state = shownOn(host, identity.key)?.state ?? "unknown";
-        if (state === "ejected" || state === "unknown") world.violate(`${host.name} shows ${name} as ${state}`);
+        if (state === "removed" || state === "unknown") world.violate(`${host.name} shows ${name} as ${state}`);
       }
       for (const [peer, ejection] of ejected)
-        if (shownOn(host, peer)?.state !== "ejected")
+        if (shownOn(host, peer)?.state !== "removed")
           world.violate(`${host.name} does not know that ${ejection.host.name} is ejected`);
     }
   }
@@ -71,7 +71,7 @@ export class MembersChecker {
     const world = this.#world;
     const lingering = new Set<string>();
     for (const host of world.hosts) {
-      const known = [...this.#operator.ejections].filter(([peer]) => shownOn(host, peer)?.state === "ejected");
+      const known = [...this.#operator.ejections].filter(([peer]) => shownOn(host, peer)?.state === "removed");
       const neighbours = known.length > 0 ? neighboursOf(host) : [];
       for (const [peer, { host: ejected }] of known) {
         const knows = `${host.name} knows that ${ejected.name} is ejected`;

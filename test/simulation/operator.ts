@@ -150,7 +150,7 @@ export class Operator {
       const { host, admin, counted } = ejection;
       if (this.#world.takenOver.has(peer)) continue;
       const isSigner = (one: Host) =>
-        shownOn(one, peer)?.state === "ejected" && shownOn(one, peer)?.by === one.identity.key;
+        shownOn(one, peer)?.state === "removed" && shownOn(one, peer)?.by === one.identity.key;
       const signers = this.#world.hosts.filter(isSigner);
       if (ejection.isUndone && signers.length === 0) continue;
       ejection.skippedMs += ms;
@@ -279,7 +279,7 @@ export class Operator {
     if (!admin?.running) return;
     if (admin !== ejection.admin && this.#world.takenOver.has(peer)) this.#excuseUnseen(admin, peer, ejection);
     ejection.admin = admin;
-    if (shownOn(admin, peer)?.state !== "ejected")
+    if (shownOn(admin, peer)?.state !== "removed")
       this.#command(admin, { kind: "eject", peer, name, releaseSeconds: ejection.releaseSeconds });
     else if (this.#isPostponed(admin, peer, ejection))
       this.#command(admin, { kind: "eject", peer, name, releaseSeconds: 0 });
@@ -297,7 +297,7 @@ export class Operator {
     };
     for (const admin of this.#runningAdmins()) {
       const shown = shownOn(admin, peer);
-      if (shown?.state === "ejected" && shown.by === admin.identity.key)
+      if (shown?.state === "removed" && shown.by === admin.identity.key)
         this.#command(admin, { kind: "admit", peer, name: ejection.host.name }, undefined, noteRefusal);
     }
   }

@@ -216,7 +216,7 @@ describe("an admin that is created again", () => {
     expect(waitOf(first)).toEqual({ awaits: "members", missing: [vanished.name] });
     site.world.run(300_000);
     site.awaitReady([first]);
-    expect(statesOn(first)).toContain(`${vanished.name} ejected`);
+    expect(statesOn(first)).toContain(`${vanished.name} removed`);
   });
 });
 
@@ -256,7 +256,7 @@ describe("a former member shows that the mesh has run, but cannot bring its reco
     for (const admin of [first, second]) site.create(admin);
     for (const host of site.world.hosts) host.start();
     site.world.run(longMs);
-    expect(statesOn(first)).toContain(`${worker.name} ejected`);
+    expect(statesOn(first)).toContain(`${worker.name} removed`);
     expect([first, second].map((admin) => waitOf(admin)?.awaits)).toEqual(["user", "user"]);
   });
 });

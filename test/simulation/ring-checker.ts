@@ -52,7 +52,7 @@ function checkDatapaths(world: World): void {
 /** By the operator's will. No command changes the terms of an ejected host, so for it those count that `host` shows. */
 function mayUse(world: World, host: Host, owner: PeerKey, address: Ipv4): boolean {
   const shown = shownOn(host, owner);
-  if (shown?.state !== "ejected") return world.operator.confinements.permits(owner, address);
+  if (shown?.state !== "removed") return world.operator.confinements.permits(owner, address);
   return shown.terms.networks?.some(({ subnet }) => cidrContains(subnet, address)) ?? true;
 }
 

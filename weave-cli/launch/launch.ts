@@ -363,7 +363,7 @@ async function report(admitted: StatusView, flags: Flags, json: boolean, changed
 
 function noteTakenName(wish: string, name: string, members: readonly MemberView[]): void {
   const isTaken = members.some(
-    (member) => member.state !== "ejected" && member.name.toLowerCase() === wish.toLowerCase(),
+    (member) => member.state !== "removed" && member.name.toLowerCase() === wish.toLowerCase(),
   );
   if (isTaken && name.startsWith(`${wish}-`))
     note(

@@ -36,7 +36,7 @@ async function assertIsThisHost(client: WeaveClient, host: string): Promise<void
   const [{ router }, { members }] = await Promise.all([client.call("GET /v1/status"), client.call("GET /v1/members")]);
   // A host that is still waiting to join is not among the members.
   if (host === router.name) return;
-  const member = findHost(host, members, ({ state }) => state !== "ejected");
+  const member = findHost(host, members, ({ state }) => state !== "removed");
   if (member === undefined)
     throw apiError("PEER_UNKNOWN", `unknown host ${host}; weave host ls lists the members`, { peer: host });
   if (member.id !== router.id)

@@ -70,5 +70,5 @@ To avoid that, run weave admin rotate on a host that is not a node, and then wea
 async function memberOf(client: WeaveClient, host?: string): Promise<MemberView | undefined> {
   const { members } = await client.call("GET /v1/members");
   const meant = host ?? (await client.call("GET /v1/status")).router.id;
-  return findHost(meant, members, (member) => member.state !== "ejected");
+  return findHost(meant, members, (member) => member.state !== "removed");
 }

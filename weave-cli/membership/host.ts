@@ -34,7 +34,7 @@ export async function trust(host: string, options: WaitOptions): Promise<void> {
   const { members } = await client.call("GET /v1/members");
   const member = findHost(
     host,
-    members.filter(({ state }) => state !== "ejected"),
+    members.filter(({ state }) => state !== "removed"),
   );
   if (member === undefined)
     throw apiError("PEER_UNKNOWN", `unknown host ${host}; weave host ls lists the members`, { peer: host });
@@ -68,7 +68,7 @@ async function grantNetworks(
 ) {
   const { changed } = await client.call("POST /v1/members/confine", { peer: host, networks, allowOutdated });
   const { members } = await client.call("GET /v1/members");
-  const member = findHost(host, members, ({ state }) => state !== "ejected");
+  const member = findHost(host, members, ({ state }) => state !== "removed");
   const waiting = member && unacceptedGrant(member);
   const result = { changed, host, networks, awaitedCommand: waiting?.command ?? null };
   const render = () => {
@@ -136,7 +136,7 @@ export async function readmit(peers: readonly string[], options: OutputOptions):
 
 /** Tells the user which routes have lost their gateway. `routes` is the list from before the hosts were removed. */
 function noteLostRoutes({ members }: MembersView, routes: readonly RouteView[]): void {
-  const isRemoved = ({ host }: RouteView) => members.some(({ id, state }) => id === host.id && state === "ejected");
+  const isRemoved = ({ host }: RouteView) => members.some(({ id, state }) => id === host.id && state === "removed");
   const approved = routes.filter(({ state }) => state !== "unapproved");
   for (const { network, host, twoWay } of approved.filter(isRemoved)) {
     const successor = approved.find(

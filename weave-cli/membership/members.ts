@@ -148,7 +148,7 @@ outside it (--service-cidr). Replace oci://CHART with a release's chart, or in a
  */
 async function noteUnreached(client: WeaveClient, address: string): Promise<void> {
   const { members } = await client.call("GET /v1/members");
-  const names = members.flatMap(({ name, state, reachable }) => (state === "ejected" || reachable ? [] : [name]));
+  const names = members.flatMap(({ name, state, reachable }) => (state === "removed" || reachable ? [] : [name]));
   if (names.length > 0)
     note(
       `\nweave: this host does not reach ${names.join(", ")}. To connect them too, run there: weave connect ${address}`,
@@ -205,7 +205,7 @@ export async function eject(named: readonly string[], options: EjectOptions): Pr
   const awaited = now ? await awaitedAbsentMembers(client, after) : [];
   if (awaited.length > 0) note(`weave: warning: ${takeoverWaitText(awaited)}`);
   const ejected = after.members.filter(
-    (member) => member.state === "ejected" && peers.some((peer) => findHost(peer, [member]) !== undefined),
+    (member) => member.state === "removed" && peers.some((peer) => findHost(peer, [member]) !== undefined),
   );
   const hadAddresses = owners.some(({ id, addresses }) => addresses > 0 && ejected.some((host) => host.id === id));
   // An ejection may also cancel the host's invitation.
@@ -241,8 +241,8 @@ const lockOutAdvice = {
 /** Describes the effect of an ejection on the invitations. */
 function tokenNotes(before: MembersView, after: MembersView): readonly string[] {
   const open = new Set(after.invitations.map(({ id }) => id));
-  const earlier = new Set(before.members.flatMap(({ key, state }) => (state === "ejected" ? [key] : [])));
-  const ejected = after.members.filter(({ key, state }) => state === "ejected" && !earlier.has(key));
+  const earlier = new Set(before.members.flatMap(({ key, state }) => (state === "removed" ? [key] : [])));
+  const ejected = after.members.filter(({ key, state }) => state === "removed" && !earlier.has(key));
   const nodes = ejected.flatMap(({ name, cluster }) =>
     cluster === null
       ? []
@@ -338,7 +338,7 @@ export function membersText({
   // The column NETWORKS shows what admins grant a host. The column LIMIT shows the most that the host's own root
   // allows.
   const showsLimit = members.some((member) => member.networks ?? member.limit);
-  const levels = new Set(members.flatMap(({ state, featureLevel }) => (state === "ejected" ? [] : featureLevel)));
+  const levels = new Set(members.flatMap(({ state, featureLevel }) => (state === "removed" ? [] : featureLevel)));
   const showsLevel = levels.size > 1;
   const rows = members.map((member) => {
     const { name, id, state, by, at, limit, featureLevel } = member;
@@ -348,7 +348,7 @@ export function membersText({
       state,
       by ?? (admission === "invitation" ? "recovery phrase" : "itself"),
       ago(at),
-      ...(showsLevel ? [state === "ejected" ? "" : String(featureLevel)] : []),
+      ...(showsLevel ? [state === "removed" ? "" : String(featureLevel)] : []),
       ...(showsLimit ? [limit === null ? "no limit" : networksCell(limit)] : []),
       ...columns.cells(termsOf(member)),
       reachabilityCell(member),
@@ -370,7 +370,7 @@ export function membersText({
       ...rows,
     ]),
   ];
-  const waiting = members.flatMap((member) => (member.state === "ejected" ? [] : (waitingText(member) ?? [])));
+  const waiting = members.flatMap((member) => (member.state === "removed" ? [] : (waitingText(member) ?? [])));
   if (waiting.length > 0) parts.push(waiting.join("\n"));
   if (admission !== "invitation")
     return `${parts.join("\n\n")}\n\nevery host that ${admission === "open" ? "reaches this mesh" : "has the password"} can join, and becomes an admin when a command needs it`;
@@ -383,13 +383,13 @@ export function membersText({
 }
 
 function reachabilityCell({ state, reachable }: Pick<MemberView, "state" | "reachable">): string {
-  if (state === "ejected") return "";
+  if (state === "removed") return "";
   return reachable ? "reachable" : "not reachable";
 }
 
 /** Returns the cell CLUSTER for a host that has the node role or waits for its approval, and null for other hosts. */
 function nodeRoleCell({ state, nodeRole }: Pick<MemberView, "state" | "nodeRole">): string | null {
-  if (!nodeRole || nodeRole.state === "ended" || state === "ejected") return null;
+  if (!nodeRole || nodeRole.state === "ended" || state === "removed") return null;
   return `${nodeRole.cluster} (${nodeRole.state === "approved" ? "node role" : "not approved"})`;
 }
 

@@ -197,7 +197,7 @@ class HostExport {
     if (host !== null && target === undefined) return this.#leaveOut(setting, "its container's host is unknown");
     // Leave out a published port whose container's host was removed. Another host may have taken that name since, and
     // applying the file would trust the new host's key.
-    if (target?.state === "ejected") return this.#leaveOut(setting, `its container's host ${target.name} was removed`);
+    if (target?.state === "removed") return this.#leaveOut(setting, `its container's host ${target.name} was removed`);
     if (!this.#mayUse(network, setting)) return undefined;
     const id = publishedPortId({ network, name, ports: parsed.ports });
     if (masquerade || host === this.member.key) this.#take("publish", id);
@@ -223,7 +223,7 @@ class HostExport {
         const other = memberWith(this.#mesh, key);
         const approval = `approval of ${other?.name ?? key} for ${setting}`;
         // Another host may have taken a removed host's name, and applying the file would approve that one.
-        if (other === undefined || other.state === "ejected")
+        if (other === undefined || other.state === "removed")
           return this.#leaveOut(approval, "that host was removed") ?? [];
         if (lacks(other, network)) return this.#leaveOut(approval, "that host may not use the network") ?? [];
         return other.name;

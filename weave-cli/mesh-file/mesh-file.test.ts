@@ -54,7 +54,7 @@ const mesh: MeshState = {
   confinements: [],
   trusted: [],
   others: new Map(),
-  members: [member(home, "home", "admin"), member(vps, "vps", "member", ["weave"]), member(gone, "vps", "ejected")],
+  members: [member(home, "home", "admin"), member(vps, "vps", "member", ["weave"]), member(gone, "vps", "removed")],
 };
 
 /** Adds the version if it is missing. It goes last, so that the lines of `text` keep their numbers. */

@@ -25,7 +25,7 @@ export interface MeshState extends SettingsView {
 }
 
 export const sameName = (a: string, b: string) => a.toLowerCase() === b.toLowerCase();
-export const activeMembers = (mesh: MeshState) => mesh.members.filter(({ state }) => state !== "ejected");
+export const activeMembers = (mesh: MeshState) => mesh.members.filter(({ state }) => state !== "removed");
 export const memberWith = (mesh: MeshState, key: string | null) => mesh.members.find((member) => member.key === key);
 export const isOnAdmin = (mesh: MeshState) => memberWith(mesh, mesh.self)?.state === "admin";
 

@@ -45,7 +45,7 @@ async function readMesh(client: Client, others?: MeshState["others"]): Promise<M
       "MESH_FILE_REFUSED",
       "a mesh file needs a mesh with invitations. In a mesh with a password or --open, use the single commands",
     );
-  if (!members.some(({ key, state }) => key === settings.self && state !== "ejected"))
+  if (!members.some(({ key, state }) => key === settings.self && state !== "removed"))
     throw apiError("NOT_A_MEMBER", "this host is not a member of a mesh. weave status shows why");
   const mesh = { ...settings, members, others: others ?? new Map() };
   if (others !== undefined || !isOnAdmin(mesh)) return mesh;

@@ -78,7 +78,7 @@ function assertHostFirst(verb: "approve" | "revoke", host: string, network: stri
 async function noteAcceptance(client: WeaveClient, network: string, user: string | undefined): Promise<void> {
   if (network === "default") return;
   const members = user === undefined ? [] : (await client.call("GET /v1/members")).members;
-  const member = findHost(user ?? "", members, ({ state }) => state !== "ejected");
+  const member = findHost(user ?? "", members, ({ state }) => state !== "removed");
   if (!member?.limit) return noteIfPublic(network);
   const cidr = parseCidr(network);
   const { routes } = await client.call("GET /v1/routes");

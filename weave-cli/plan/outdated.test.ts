@@ -7,7 +7,7 @@ import { type Effect, effectLines } from "./plan-text.ts";
 const hosts = [
   { name: "h1", state: "admin", featureLevel: 2 },
   { name: "h2", state: "member", featureLevel: 1 },
-  { name: "h3", state: "ejected", featureLevel: 1 },
+  { name: "h3", state: "removed", featureLevel: 1 },
 ];
 const empty = { denied: [], allowed: [], stillDenied: [], unknown: [], unchecked: [], hosts: [], recorded: 0 };
 

@@ -189,8 +189,8 @@ export function ipamText({ ipam }: StatusView): string {
   return [head, ...(rows.length === 0 ? [] : [table(rows)])].join("\n\n");
 }
 
-function ownerNote({ ejected, reachable }: StatusView["ipam"]["owners"][number]): string {
-  if (ejected) return " - ejected; an admin will take these addresses";
+function ownerNote({ removed, reachable }: StatusView["ipam"]["owners"][number]): string {
+  if (removed) return " - removed; an admin will take these addresses";
   return reachable ? "" : " - unreachable; if it is gone for good: weave host rm";
 }
 export function datapathText({ datapath }: StatusView): string {

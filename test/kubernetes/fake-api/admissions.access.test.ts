@@ -100,7 +100,7 @@ async function actions(facts: Facts, report = (_event: EventOutput) => {}): Prom
     if (body.key === keyOf("c") && facts.admissionError) throw new WeaveError(facts.admissionError, "a remedy");
     const key = body.key ?? body.peer ?? body.dismiss?.[0];
     done.push([route.replace(/.*\//, ""), body.ejects && "ejects", key?.[0], body.cluster].filter(Boolean).join(" "));
-    if (body.ejects || body.peer) Object.assign(members.find((one) => one.key === key) ?? {}, { state: "ejected" });
+    if (body.ejects || body.peer) Object.assign(members.find((one) => one.key === key) ?? {}, { state: "removed" });
     return {};
   };
   const config = {
@@ -156,8 +156,8 @@ testVariants(
     ["fingerprint", "theirs", ["refuses"]],
     ["invitation", "cancelled", ["refuses"]],
     ["isAdmin", false, []],
-    ["a", { state: "ejected" }, [itsRouter]],
-    ["b", { state: "ejected", cluster: null }, []],
+    ["a", { state: "removed" }, [itsRouter]],
+    ["b", { state: "removed", cluster: null }, []],
     ["b", { cluster: "bank" }, [waitsFor("new keys of b,")]],
     ["others", [member("c", { cluster: "bank" })], []],
   ],
@@ -346,7 +346,7 @@ testVariants(
 testVariants(
   "an ejected first node proves no earlier cluster",
   actions,
-  { ...settled, first: "b", b: { state: "ejected" }, others: [member("c", earlier)] },
+  { ...settled, first: "b", b: { state: "removed" }, others: [member("c", earlier)] },
   [theTime],
   [["b", {}, ["refuses"]]],
 );

@@ -184,7 +184,7 @@ test(
     await soon(async () =>
       expect(await on("office", "weave status 2>&1")).toContain("the cluster k3s is stolen: thief"),
     );
-    await soon(async () => expect((await memberNamed("thief"))?.state).toBe("ejected"));
+    await soon(async () => expect((await memberNamed("thief"))?.state).toBe("removed"));
     const seconds = ((await memberNamed("thief"))?.at ?? Infinity) - joined.at;
     console.log(`the thief was a member for ${seconds} s`);
     expect(seconds).toBeLessThanOrEqual(30);
@@ -245,7 +245,7 @@ test("all of it returns after a power cut of each machine", long, async () => {
   await k3s.follow(promises);
   await expectServerIsHost();
   expect(await succeeds("server", `kubectl exec other-server -- ${pingDatabase}`)).toBe(false);
-  expect((await members()).filter(({ state }) => state !== "ejected")).toHaveLength(4);
+  expect((await members()).filter(({ state }) => state !== "removed")).toHaveLength(4);
 });
 
 test(

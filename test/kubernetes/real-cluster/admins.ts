@@ -25,7 +25,7 @@ export function adminTests({
   const onController = (...words: string[]) => inPod("deployment/weave-controller", "weave", ...words);
   const members = async () =>
     (await statusOf<MembersView>("members")).members.flatMap(({ name, state, cluster }) =>
-      state === "ejected" ? [] : `${name} ${cluster}`,
+      state === "removed" ? [] : `${name} ${cluster}`,
     );
   const routersRun = () => kubectl("--namespace=weave", "rollout", "status", "daemonset/weave", "--timeout=400s");
   const createSecret = (text: string) =>

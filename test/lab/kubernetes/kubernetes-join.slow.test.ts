@@ -48,7 +48,7 @@ test("a cancelled token is replaced as the log says, and the new one ejects a de
   await soon(controller.stderr).toContain("run `weave invite --cluster shop` on an admin host");
   expect(await members()).toContain("h3 member");
   await invite();
-  await soon(members).toEqual(["h2 member", "h3 ejected"]);
+  await soon(members).toEqual(["h2 member", "h3 removed"]);
   expect((await view()).members.find(({ name }) => name === "h4")?.state).toBe("member");
 });
 

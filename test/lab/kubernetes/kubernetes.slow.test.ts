@@ -107,7 +107,7 @@ test("a controller on another host ejects a node that was deleted meanwhile, and
   await cluster.ask("DELETE", "/api/v1/nodes/h3");
   controller = cluster.startController("h2", 2);
   await soon(() => ownedBy("h2")).toBe(owned);
-  expect([await statesOf("h3"), await lab.pings("h1", address)]).toEqual([["ejected"], false]);
+  expect([await statesOf("h3"), await lab.pings("h1", address)]).toEqual([["removed"], false]);
   await soon(async () => (await statusOf("h1")).targets).toHaveLength(1);
 });
 
@@ -116,7 +116,7 @@ test("a node that returns joins with a new key", async () => {
   // As kubelet does.
   expect(await routers["h3"]?.ended).toBe(0);
   await startRouter("h3");
-  await soon(() => statesOf("h3")).toEqual(["member", "ejected"]);
+  await soon(() => statesOf("h3")).toEqual(["member", "removed"]);
   // The admin knows of the admission before the node does.
   await lab.sh("h3", "weave status --ready --wait=60s");
   await lab.reaches("h1", (await lab.attach("h3")).address);

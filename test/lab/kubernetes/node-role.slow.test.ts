@@ -122,7 +122,7 @@ test("the agent follows a restart of the router", async () => {
 test("a thief of the token is reported on the admin and ejected, cannot eject the host, and ends with the token", async () => {
   await lab.client("h2").call("POST /v1/members/vouch", { token, key, name: "h2", ejects: true });
   lab.start("h3", "weave", "launch", "--foreground", "--expect-policy", "--name=thief", `--join=${token}`);
-  await soon(() => memberNamed("thief")).toMatchObject({ state: "ejected" });
+  await soon(() => memberNamed("thief")).toMatchObject({ state: "removed" });
   await soon(() => says("h1", "weave status")).toMatch(/the token of the cluster shop is stolen: thief joined/);
   expect(await sh("h1", "curl -sS 127.0.0.1:6782/metrics")).toContain('weave_cluster_intruders{cluster="shop"} 1');
   await cluster.setSecret(await invite("--replace"));

@@ -51,7 +51,7 @@ test("the admin is replaced and ejected while it and a member are away: the memb
     status: 1,
     stdout: expect.stringMatching(/^ejected h1.*! h4 does not answer/s),
   });
-  const states = "h2 admin, h3 member, h4 member, h1 ejected";
+  const states = "h2 admin, h3 member, h4 member, h1 removed";
   await expectStates(["h2", "h3"], states);
   for (const host of ["h1", "h4"]) await labStart(lab.name, host);
   await expectStates(["h2", "h4"], states);
@@ -71,7 +71,7 @@ test("a new recovery phrase loses no packet; a host that was away warns until it
   for (const host of ["h2", "h3", "h4"]) expect(await weave(host, "status")).not.toContain("another recovery key");
   expect((await stopPings([ping]))[0]?.lost).toEqual([]);
   await restart("h4");
-  await expectStates(["h2", "h3", "h4"], "h3 admin, h2 member, h4 member, h1 ejected");
+  await expectStates(["h2", "h3", "h4"], "h3 admin, h2 member, h4 member, h1 removed");
   await expectWorking("h3", "h4");
   expect((await withPhrase("h2", "admin add")).stderr).toContain("this recovery phrase was replaced");
 });
@@ -79,7 +79,7 @@ test("a new recovery phrase loses no packet; a host that was away warns until it
 test("the ejected host joins again as a new one, and gets addresses from the ring of the earlier admins", async () => {
   await weave("h1", "reset", "--force");
   await weave("h1", "launch", "--name=h5", `--join=${await invite("h3")}`);
-  await expectStates(["h1", "h3"], "h3 admin, h2 member, h4 member, h5 member, h1 ejected");
+  await expectStates(["h1", "h3"], "h3 admin, h2 member, h4 member, h5 member, h1 removed");
   await weave("h1", "expose");
   await reaches("h1", "h2c1");
 });
@@ -92,5 +92,5 @@ test("a host cannot escape its ejection by taking the name of another one", asyn
   await until(async () => (await seen())?.state === "established", { what: "h3 to connect to the host again" });
   expect((await seen())?.name).toBe("h5");
   await weave("h3", "host", "rm", "h5");
-  await expectStates(["h3"], "h3 admin, h2 member, h4 member, h1 ejected, h5 ejected");
+  await expectStates(["h3"], "h3 admin, h2 member, h4 member, h1 removed, h5 removed");
 });

@@ -79,7 +79,7 @@ test("the ejected host reports why, and members do not warn about it", async () 
     const { connections, targets } = await statusOf("h1");
     const settled = connections.filter(({ state }) => state !== "connecting");
     expect(settled.filter(({ remote }) => remote.startsWith("10.99.0.4"))).toEqual([]);
-    expect(targets).toMatchObject([{ state: "ejected" }]);
+    expect(targets).toMatchObject([{ state: "removed" }]);
   };
   await expectQuiet();
   await lab.lab("kill", "h4");
@@ -122,7 +122,7 @@ test("neither a restart nor its disk from before the ejection brings it back", a
 
 test("its addresses are quarantined, and return with --now although the admin reaches no other host", async () => {
   const owner = async () => (await statusOf("h1")).ipam.owners.find(({ id }) => id === h4.id);
-  expect(await owner()).toMatchObject({ ejected: true });
+  expect(await owner()).toMatchObject({ removed: true });
   for (const host of ["h2", "h3"]) await lab.lab("kill", host);
   // They have not confirmed the record that `--now` signs.
   expect(await tries("h1", "host", "rm", "--now", h4.id, "--timeout=0")).toMatchObject(notEnforcedOn("h2"));

@@ -197,7 +197,7 @@ describe("with a password", () => {
       failure(0, /does not lock .* out/),
     );
     await lab.settled(remover, other);
-    expect(await statesOn(other)).toContain(`${founder?.name} ejected`);
+    expect(await statesOn(other)).toContain(`${founder?.name} removed`);
 
     // A recovery phrase replaces the password.
     const { fingerprint } = await lab.json<{ fingerprint: string }>(remover, "admin", "rotate");

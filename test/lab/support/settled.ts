@@ -93,7 +93,7 @@ async function remoteProblems(
     kept.has(`${set} ${key}`),
   );
   const { members: known } = await author.client.call("GET /v1/members");
-  const members = new Set(known.flatMap(({ id, state }) => (state === "ejected" ? [] : id)));
+  const members = new Set(known.flatMap(({ id, state }) => (state === "removed" ? [] : id)));
   const others = routers.filter((router) => router !== author);
   const hosts = others.flatMap(({ id }) => (members.has(id) ? id : []));
   const answer = await author.client.call("POST /v1/applied", { records, hosts, timeoutMs: 2_000 });

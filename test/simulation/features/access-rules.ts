@@ -92,7 +92,7 @@ export function* portsLead(site: RunningView, all: readonly RunningView[]): Iter
   const containers = containersOf(site, all);
   // The directory keeps the containers of absent hosts.
   const isWhole = router.context.members().hosts.every(({ peer, state }) => {
-    return state === "ejected" || all.some(({ host }) => host.identity.key === peer);
+    return state === "removed" || all.some(({ host }) => host.identity.key === peer);
   });
   for (const port of publishedPorts) {
     const target = targetOf(machine, port);

@@ -68,7 +68,7 @@ export function foreignAddresses({ sites, target: { subnet } }: Stage): Readonly
 
 export function* attackerIsRemoved({ sites, attacker }: Stage): Iterable<string> {
   for (const { host } of sites)
-    if (shownOn(host, attacker.identity.key)?.state !== "ejected") yield `${host.name} has not removed the attacker`;
+    if (shownOn(host, attacker.identity.key)?.state !== "removed") yield `${host.name} has not removed the attacker`;
 }
 
 /** Nothing that the attacker took or invented outlasts its removal. */
