@@ -5,6 +5,8 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { parseAst } from "vitest/node";
+import { productSources } from "./sources.ts";
 
 /** Each pattern applies to text in lower case, in which `wordsOf` has split identifiers into words. */
 const privateWords: readonly (readonly [pattern: RegExp, instead: string])[] = [
@@ -19,6 +21,24 @@ const privateWords: readonly (readonly [pattern: RegExp, instead: string])[] = [
   [/\bholdings\b/, "name records"],
   [/\btroubles?\b/, "error, or problem"],
   [/\bguests?\b(?! agent)/, "virtual machine, confined host, or foreign container"],
+];
+
+/** Words that prose may use in their everyday meaning, but that the product's identifiers and file names may not. */
+const privateNames: readonly (readonly [pattern: RegExp, instead: string, exceptIn?: RegExp])[] = [
+  [/(?<!\b(one|two|both) )\bways?\b/, "path, route, or direction"],
+  [/\bgifts?\b/, "transfer, or donation"],
+  [/\bdoubt(s|ed|ful)?\b/, "invalidate, or uncertain"],
+  [/\bsparingly\b/, "throttle"],
+  [/\bpatien(ce|t|tly)\b/, "timeout"],
+  [/\bmend(s|ed|ing)?\b/, "repair"],
+  [/\b(un)?judg(e|es|ed|ing|ement)\b/, "evaluate, classify, or filter"],
+  [/\bfolders?\b/, "directory"],
+  [/\bdoors?\b/, "proxy"],
+  [/\bshut\b(?! down)/, "block"],
+  [/\bprocessors?\b/, "CPU"],
+  [/\bcards?\b/, "interface, or NIC", /^router\/map\/page\//],
+  // A DNS message has a question section (RFC 1035).
+  [/\bquestions?\b/, "query", /^features\/dns\//],
 ];
 
 /** Makes `wayOut`, `way_out` and `way-out` read as `way out`. */
@@ -62,4 +82,47 @@ test("no file has a private word in its name or its text", () => {
     ...findingsIn(file, readFileSync(file, "utf8")),
   ]);
   expect(findings).toEqual([]);
+});
+
+/** The identifiers of a source in TypeScript, C, C++ or protobuf's language. */
+function identifiersIn(file: string, source: string): ReadonlySet<string> {
+  if (!/\.tsx?$/.test(file)) return new Set(source.replace(/\/\/.*|\/\*[^]*?\*\/|"(\\.|[^"\n])*"/g, "").match(/\w+/g));
+  const names = new Set<string>();
+  const visit = (node: unknown): void => {
+    if (typeof node !== "object" || node === null) return;
+    if ("name" in node && typeof node.name === "string") names.add(node.name);
+    for (const child of Object.values(node)) visit(child);
+  };
+  visit(parseAst(source, { lang: file.endsWith("x") ? "tsx" : "ts" }));
+  return names;
+}
+
+/** One message for each private word in the file's name or in one of its identifiers. */
+function privateNamesIn(file: string, source: string): readonly string[] {
+  const words = wordsOf(`${file}\n${source}`);
+  const suspected = privateNames.filter(([pattern, , exceptIn]) => !exceptIn?.test(file) && pattern.test(words));
+  // Parsing is slow, and most files have none of the words, not even in a comment.
+  if (suspected.length === 0) return [];
+  return [file, ...identifiersIn(file, source)].flatMap((name) =>
+    suspected
+      .filter(([pattern]) => pattern.test(wordsOf(name)))
+      .map(([, instead]) => `${file}: not "${name}" but: ${instead}`),
+  );
+}
+
+test.each([
+  ["a.ts", "class A { #patienceMs = 1 }", 1],
+  ["a.cc", "bool hasWayChanged;", 1],
+  ["known-ways.ts", "", 1],
+  ["a.ts", 'const twoWay = "no way"; // in doubt', 0],
+  ["a.cc", 'log("no way"); // in doubt', 0],
+  ["features/dns/a.ts", "const question = 1;", 0],
+])("counts the private names in %s: %s", (file, source, count) => {
+  expect(privateNamesIn(file, source)).toHaveLength(count);
+});
+
+test("no identifier or file name of the product has a private word", () => {
+  const files = productSources(/\.(tsx?|cc?|h|proto)$/);
+  expect(files).toContain("mesh/wire.proto");
+  expect(files.flatMap((file) => privateNamesIn(file, readFileSync(file, "utf8")))).toEqual([]);
 });
