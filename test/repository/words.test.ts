@@ -86,7 +86,8 @@ test("no file has a private word in its name or its text", () => {
 
 /** The identifiers of a source in TypeScript, C, C++ or protobuf's language. */
 function identifiersIn(file: string, source: string): ReadonlySet<string> {
-  if (!/\.tsx?$/.test(file)) return new Set(source.replace(/\/\/.*|\/\*[^]*?\*\/|"(\\.|[^"\n])*"/g, "").match(/\w+/g));
+  if (!/\.tsx?$/.test(file))
+    return new Set(source.replace(/\/\/.*|\/\*[\s\S]*?\*\/|"(\\.|[^"\n])*"/g, "").match(/\w+/g));
   const names = new Set<string>();
   const visit = (node: unknown): void => {
     if (typeof node !== "object" || node === null) return;
