@@ -118,7 +118,7 @@ export function openApi(): string {
         version: "1",
         summary: "The API of a host's router, on its unix socket /run/weave/weave.sock.",
         description:
-          "JSON over HTTP. Errors are RFC 9457 problem details with a stable `code`. A user who can open the socket (root, and the group weave) can enter any network namespace of the host.",
+          "This API is experimental: a later version may change it. JSON over HTTP. Errors are RFC 9457 problem details with a stable `code`. A user who can open the socket (root, and the group weave) can enter any network namespace of the host.",
       },
       servers: [{ url: "http://weave/" }],
       paths,

@@ -67,7 +67,7 @@ const table = {
   mode: {
     value: "MODE",
     unset: "the mesh's mode; bridged in a new mesh",
-    help: `how containers on different hosts reach each other: bridged (in one network segment) or routed (by the hosts' routes, without encapsulation where possible). Must be the same on all hosts, and cannot be changed later. If routed, ${routedLimits}`,
+    help: `(experimental) how containers on different hosts reach each other: bridged (in one network segment) or routed (by the hosts' routes, without encapsulation where possible). Must be the same on all hosts, and cannot be changed later. If routed, ${routedLimits}`,
   },
   name: {
     value: "NAME",
@@ -124,7 +124,7 @@ const table = {
   "offer-services": {
     value: "DOMAIN",
     unset: "none",
-    help: "with --kubernetes primary: let other hosts reach the cluster's Services, and their names in this domain",
+    help: "(experimental) with --kubernetes primary: let other hosts reach the cluster's Services, and their names in this domain",
   },
   "expect-policy": {
     isHidden: true,
@@ -148,7 +148,7 @@ const table = {
   "flood-filter": {
     value: "HOW",
     default: "nftables",
-    help: "drop floods from unknown senders to weave's ports: nftables, xdp (also in the network driver; starting and stopping the router may reset the link) or off",
+    help: "(experimental) drop floods from unknown senders to weave's ports: nftables, xdp (also in the network driver; starting and stopping the router may reset the link) or off",
   },
   flows: {
     default: true,
@@ -157,11 +157,11 @@ const table = {
   "service-range": {
     value: "CIDR",
     default: "247.67.0.0/16",
-    help: "range for the addresses of services (label weave.service); it is used only inside this host's containers, and must not overlap a network that they need",
+    help: "(experimental) range for the addresses of services (label weave.service); it is used only inside this host's containers, and must not overlap a network that they need",
   },
   "deferred-starts": {
     default: true,
-    help: "let Docker start the containers itself at boot, instead of starting them one at a time afterwards; with Docker before 29, their addresses may then change",
+    help: "(experimental) let Docker start the containers itself at boot, instead of starting them one at a time afterwards; with Docker before 29, their addresses may then change",
   },
   // By default the metrics are served on loopback only, because they name every host of the mesh.
   "metrics-address": {
@@ -172,7 +172,7 @@ const table = {
   "metrics-scope": {
     value: "SCOPE",
     default: "host",
-    help: "host: the metrics report the version, containers, published ports and warnings of this host; mesh: those of all hosts, which the router queries at each scrape",
+    help: "(experimental) host: the metrics report the version, containers, published ports and warnings of this host; mesh: those of all hosts, which the router queries at each scrape",
   },
   "state-dir": {
     value: "DIRECTORY",

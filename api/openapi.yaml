@@ -4,8 +4,9 @@ info:
   title: weave router
   version: "1"
   summary: The API of a host's router, on its unix socket /run/weave/weave.sock.
-  description: JSON over HTTP. Errors are RFC 9457 problem details with a stable `code`. A user who can open the socket
-    (root, and the group weave) can enter any network namespace of the host.
+  description: "This API is experimental: a later version may change it. JSON over HTTP. Errors are RFC 9457 problem
+    details with a stable `code`. A user who can open the socket (root, and the group weave) can enter any network
+    namespace of the host."
 servers: [{url: http://weave/}]
 paths:
   /v1/version:

@@ -32,8 +32,8 @@ test.runIf(hasHistory)("the HTTP API keeps every operation", () => {
   expect(operationsIn(releasedText(file)).filter((operation) => !current.has(operation))).toEqual([]);
 });
 
-describe.runIf(hasHistory)("compared with the previous release's own schemas", () => {
-  const current = formats();
+describe.runIf(hasHistory)("compared with the previous release's own schemas", async () => {
+  const current = await formats();
   let directory = "";
   let released: Formats;
   beforeAll(() => {
@@ -47,8 +47,14 @@ describe.runIf(hasHistory)("compared with the previous release's own schemas", (
 
   test("shared values, endpoint rows, mesh files, options and policies keep every field and its type", () => {
     expect(released.data).toHaveProperty(["shared value KEY/lan-ports.ports.network"]);
+    expect(released.data).toHaveProperty(["mesh file.hosts.publish.ports"]);
     expect(current.data).toMatchObject(released.data);
     expect(current.policies).toMatchObject(released.policies);
+  });
+
+  test("stable commands keep their arguments, flags, JSON fields and exit statuses", () => {
+    expect(released.commands).toHaveProperty(["host ls --json .members[].name"]);
+    expect(current.commands).toMatchObject(released.commands);
   });
 
   test("a new field of an existing object is optional, because older data lacks it", () => {

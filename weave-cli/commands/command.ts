@@ -2,6 +2,7 @@
 import { type Command, Help, Option } from "commander";
 import { maxOf } from "../../base/lists.ts";
 import { spellings } from "./names.ts";
+import { isExperimental, stableJsonPaths } from "./stable-core.ts";
 
 export interface CommandText {
   readonly usage: string;
@@ -15,6 +16,8 @@ export interface CommandText {
   readonly terms?: { readonly title: string; readonly entries: readonly (readonly [string, string])[] };
 }
 
+const experimentalWarning = "This command is experimental: a later version may change or remove it.";
+
 const texts = new WeakMap<Command, CommandText>();
 
 /** Returns the help texts of a command, or undefined if the function `command` did not create it. */
@@ -24,7 +27,9 @@ export function textOf(made: Command): CommandText | undefined {
 
 /** Adds a runnable command to `parent`, with its help texts, its aliases and the flag `--json`. */
 export function command(parent: Command, text: CommandText): Command {
-  return addWithHelp(parent, text).option("--json", "print JSON");
+  const made = addWithHelp(parent, text);
+  const stable = stableJsonPaths(fullName(made)).join(", ");
+  return made.option("--json", `print JSON (experimental${stable === "" ? "" : `, except for ${stable}`})`);
 }
 
 /** Adds a command that only groups its subcommands, such as `weave route`. */
@@ -52,11 +57,12 @@ function addWithHelp(parent: Command, text: CommandText): Command {
   const made = parent
     .command(usage)
     .summary(summary)
-    .description(details === undefined ? `${summary}.` : `${summary}.\n\n${details}`)
     .exitOverride()
     .helpCommand(false)
     .configureHelp({ subcommandTerm: (child) => `${child.name()} ${argumentsText(child)}` })
     .addHelpText("after", `${termsText(terms)}${examplesText(examples)}`);
+  const warning = isExperimental(fullName(made)) ? experimentalWarning : undefined;
+  made.description([`${summary}.`, details, warning].filter((paragraph) => paragraph !== undefined).join("\n\n"));
   const [, ...placeholders] = usage.toUpperCase().replace(/[<>]/g, "").split(" ");
   made.usage(["[options]", ...placeholders].join(" "));
   made.aliases(spellings[made.name()] ?? []);

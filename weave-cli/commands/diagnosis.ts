@@ -12,7 +12,7 @@ export function addCommands(program: Command): void {
     usage: "status [view]",
     summary: "Show the hosts, the path to each, and warnings",
     details:
-      "VIEW is peers, connections, targets, multicast, ipam or datapath. These show details of this host. In the table, ? means that the host has not answered yet. The column ENCRYPTED appears if a path is not encrypted, and VERSION if the hosts run different versions.",
+      "VIEW is peers, connections, targets, multicast, ipam or datapath. These views are experimental, and show details of this host. In the table, ? means that the host has not answered yet. The column ENCRYPTED appears if a path is not encrypted, and VERSION if the hosts run different versions.",
     terms: {
       title: "Paths",
       entries: [

@@ -51,7 +51,7 @@ export function addCommands(program: Command): void {
     },
     examples: [["route ls", ""]],
   })
-    .option("--bird", "print this host's routes for the BGP daemon bird")
+    .option("--bird", "(experimental) print this host's routes for the BGP daemon bird")
     .action(lazily(async () => (await import("../networks/route.ts")).list));
 
   command(route, {

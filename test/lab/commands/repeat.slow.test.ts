@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Command } from "commander";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { stableCommands, stableJsonPaths } from "../../../weave-cli/commands/stable-core.ts";
 import { addCommandsFor } from "../../../weave-cli/commands/tables.ts";
 import { meshLab } from "../support/mesh-lab.ts";
 
@@ -102,6 +103,13 @@ test("no command is forgotten", async () => {
   expect(leavesOf(program).filter((name) => !hasRow(name) && !declareNothing.test(name))).toEqual([]);
 });
 
+/** Returns the path of every field of a JSON value, as `jq` writes it. */
+function pathsIn(value: unknown, path = ""): readonly string[] {
+  if (Array.isArray(value)) return value.flatMap((item) => pathsIn(item, `${path || "."}[]`));
+  if (typeof value !== "object" || value === null) return [];
+  return Object.entries(value).flatMap(([key, field]) => [`${path}.${key}`, ...pathsIn(field, `${path}.${key}`)]);
+}
+
 describe("two hosts", () => {
   const lab = meshLab({ hosts: 2, bare: {} });
   const directory = mkdtempSync(join(tmpdir(), "weave-repeat-"));
@@ -111,7 +119,17 @@ describe("two hosts", () => {
   /** The field `changed`, or the error. */
   async function changed(host: string, line: string): Promise<unknown> {
     const { status, stdout, stderr } = await shell(host, `weave ${line} --json`);
-    return status === 0 ? (JSON.parse(stdout) as { changed?: boolean }).changed : stderr;
+    if (status !== 0) return stderr;
+    noteStableFields(line, stdout);
+    return (JSON.parse(stdout) as { changed?: boolean }).changed;
+  }
+  /** The stable fields that no command has printed yet. A field can be absent in one run, for example in an empty list. */
+  const unseen = new Set(
+    [...stableCommands.keys()].flatMap((name) => stableJsonPaths(name).map((path) => `${name} ${path}`)),
+  );
+  function noteStableFields(line: string, json: string): void {
+    const name = [...stableCommands.keys()].findLast((command) => `${line} `.startsWith(`${command} `));
+    for (const path of pathsIn(JSON.parse(json))) unseen.delete(`${name} ${path}`);
   }
   const invite = async (host: string) => (await lab.client(host).call("POST /v1/members/invitations", {})).token;
 
@@ -182,6 +200,7 @@ describe("two hosts", () => {
     writeFileSync(join(directory, "relative.token"), token, { mode: 0o600 });
     expect(await changed("h2", "join relative.token")).toBe(false);
     const { fingerprint } = await lab.json<{ fingerprint: string }>("h1", "admin", "rotate");
+    noteStableFields("admin rotate", JSON.stringify({ fingerprint }));
     const trust = `admin trust ${fingerprint}`;
     expect([await changed("h2", trust), await changed("h2", trust)]).toEqual([true, false]);
     expect(await changed("h2", `join ${token}`)).toBe(false);
@@ -191,5 +210,23 @@ describe("two hosts", () => {
     await lab.ok("h1", "sh", "-c", "echo 'relay = off' >>/etc/weave/weave.conf");
     expect(await changed("h1", "launch --relay off")).toContain("other options");
     expect(await lab.json("h1", "set", "--relay=off")).toEqual({ changed: true, restarted: true });
+  });
+
+  test("the commands print every JSON field of the stable core", { timeout: 200_000 }, async () => {
+    // The first test reset this host, and `export` needs an answer from every member.
+    await lab.ok("h1", "weave", "host", "rm", "office");
+    const lines = [
+      ["invite", "invite ls", "host ls", "admin ls", "attach $NETNS", "ps", "network add back", "network ls"],
+      ["route add 192.168.7.0/24", "route ls", "dns add web $NETNS", "dns ls", "dns lookup web"],
+      ["publish add web 8080:80", "publish ls", "apply -f guard.yaml", "diff -f guard.yaml", "policy ls"],
+      ["egress add --network back --mesh a.example b.example", "egress rm --network back --mesh a.example"],
+      ["egress ls", "egress unrestrict back", "export", "status", "doctor", "version"],
+    ].flat();
+    for (const line of lines) {
+      const { stdout, stderr } = await shell("h1", `weave ${line} --json`);
+      expect(stdout, `${line}: ${stderr}`).not.toBe("");
+      noteStableFields(line, stdout);
+    }
+    expect([...unseen]).toEqual([]);
   });
 });
