@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { type GuideStep, guideStepsIn, stepsShowing } from "../guides.ts";
 
 const textOf = (file: string) => readFileSync(file, "utf8");
-const pages = ["README.md", ...globSync("docs/guides/*.md")];
+const pages = globSync("docs/guides/*.md");
 const stepsOf = new Map(pages.map((file) => [basename(file, ".md"), guideStepsIn(textOf(file))]));
 
 /** The guides that tutorial.slow.test.ts and podman.test.ts follow from start to end. */
@@ -47,6 +47,14 @@ test.for([...stepsOf])("a test checks all output in %s", ([guide, steps]) => {
     return calls.some((call) => call.steps.includes(step));
   };
   expect(steps.filter((step) => !isChecked(step))).toEqual([]);
+});
+
+test("the README's output is an excerpt from a guide", () => {
+  const shown = (steps: readonly GuideStep[]) =>
+    steps.filter(({ output }) => output !== "").map(({ host, command, output }) => `${host}# ${command}\n${output}`);
+  const excerpt = shown(guideStepsIn(textOf("README.md")));
+  expect(excerpt).not.toEqual([]);
+  expect(shown(stepsOf.get("application") ?? [])).toEqual(expect.arrayContaining(excerpt));
 });
 
 test("each call of expectShown finds exactly one command", () => {
