@@ -33,8 +33,9 @@ const readOnly = /\b(?:diff|explain|flows|ipam|ls|ping|show|status|suggest|trace
 const parts =
   /(?<name>(?:[0-9a-f]{2}:){5}[0-9a-f]{2})|(?<address>\b(?:10\.(?:3[2-9]|4[0-7])|247\.67)\.\d+\.\d+)|(?<path>\b[\d.]+ms +(?:[\d.]+%|-) +\S+:6783)|(?<other>\bfd[0-9a-f]{2}:[0-9a-f:]+|\.\.\.|\b[\d.]+ ?ms\b)|(?<space>\s+)/g;
 const patterns = { name: "(?:[0-9a-f]{2}:){5}[0-9a-f]{2}", address: "[0-9]+(?:\\.[0-9]+){3}" } as const;
-/** Durations, dates, ids of invitations, and weave's version. */
-const alwaysVarying = /\b\d+ ?[smhd](?: \d+[smh])?\b|\b\d{4}-\d\d-\d\d \d\d:\d\d|\b[0-9a-f]{12}\b|(?<=weave )\d\S+,/g;
+/** Durations, dates, keys, ids of invitations, and weave's version. */
+const alwaysVarying =
+  /(?<![\w:])\d+ ?[smhd](?: \d+[smh])?(?!:?\w)|\b\d{4}-\d\d-\d\d \d\d:\d\d|\b[0-9a-f]{12,}\b|(?<=weave )\d\S+,/g;
 
 export const stepsOfGuide = (guide: string) => guideStepsIn(readFileSync(pathOfGuide(guide), "utf8"));
 
