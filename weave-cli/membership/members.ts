@@ -58,7 +58,7 @@ export async function invite(options: InviteOptions): Promise<void> {
     [
       ...(cluster === null
         ? [
-            `on the new host, run within ${options.expires ?? `${defaultInvitation.hours}h`}:\n\n  weave join ${token}\n`,
+            `on the new host, run within ${options.expires === undefined ? `${defaultInvitation.hours}h` : duration(options.expires)}:\n\n  weave join ${token}\n`,
             `invitation ${id}, for ${(uses ?? 1) === 1 ? "one host" : `${uses} hosts`}${ephemeralSeconds === null ? "" : " at a time"}`,
           ]
         : [
@@ -74,7 +74,7 @@ export async function invite(options: InviteOptions): Promise<void> {
       ...(ephemeralSeconds === null
         ? []
         : [
-            `a host that is gone for ${options.ephemeral ?? duration(1_000 * ephemeralSeconds)} is ejected, and one that powers off leaves at once`,
+            `a host that is gone for ${duration(1_000 * ephemeralSeconds)} is ejected, and one that powers off leaves at once`,
           ]),
     ].join("\n");
   if (options.replace) await printEnforced(client, options, cancellation, result, render);
