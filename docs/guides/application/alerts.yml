@@ -5,4 +5,4 @@ groups:
         expr: up{job="web"} == 0
         for: 30s
         annotations:
-          summary: The replica {{ $labels.instance }} does not answer
+          summary: Replica {{ $labels.instance }} is not responding

@@ -32,7 +32,7 @@ class Handler(BaseHTTPRequestHandler):
 
 class Server(ThreadingHTTPServer):
     request_queue_size = 128
-    daemon_threads = False  # Finish the open requests before exiting.
+    daemon_threads = False  # Finish in-flight requests before exiting.
 
 
 with Server(("", 8000), Handler) as server:

@@ -1,4 +1,4 @@
-# Every host has this file, and starts only its own services. See ../application.md.
+# Copy this file to every host, and start only the services that belong there. See ../application.md.
 name: shop
 
 services:
@@ -34,7 +34,7 @@ services:
       - --entrypoints.web.address=:80
       - --providers.docker.endpoint=unix:///discovery/docker.sock
       - --providers.docker.exposedByDefault=false
-      # By default, Traefik may take 2 seconds to drop a replica that is stopping.
+      # By default, Traefik may take 2 seconds to remove a replica that is stopping.
       - --providers.providersThrottleDuration=100ms
     restart: unless-stopped
     ports: ["80:80"]

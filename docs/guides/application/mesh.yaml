@@ -1,8 +1,8 @@
-# The mesh's settings for compose.yaml. See ../application.md.
+# Mesh settings for compose.yaml. See ../application.md.
 version: 1
 hosts:
   vps:
-    # Traefik learns about the containers of these hosts.
+    # Let Traefik discover the containers on these hosts.
     discovery:
       weave: { approve: [home, office] }
   # Only these hosts may use the names web and db.

@@ -88,7 +88,7 @@ describe("what the guide shows", () => {
   test("both proxies use the replicas of both sites", () => expectServedBy([home, office], 1));
 
   test("the replicas reach the database, and the server's containers do not", async () => {
-    await reader.follow("4. Check the database's protection");
+    await reader.follow("4. Check that the database is protected");
     const ping = "timeout 3 redis-cli -h db ping 2>&1 || true";
     for (const host of [home, office]) expect(await compose(host, `exec web sh -c '${ping}'`)).toBe("PONG");
     expect(await compose(server, `exec nginx sh -c '${ping}'`)).not.toContain("PONG");
@@ -218,7 +218,7 @@ describe("with a single replica", () => {
 });
 
 test("the guide's wrapper lets a server that exits at once stop without a failed request", long, async () => {
-  const [wrapper = ""] = blocksIn(guide, "If your server exits at once", "yaml");
+  const [wrapper = ""] = blocksIn(guide, "If your server exits immediately", "yaml");
   await writeFile(join(reader.directoryOf(home), "compose.override.yaml"), wrapper);
   await compose(home, "up -d --wait --scale static=4 static");
   const site = await lab.file("static.conf", "server { listen 80; location / { proxy_pass http://static; } }");

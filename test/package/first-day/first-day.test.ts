@@ -100,7 +100,7 @@ test("7. the printer", async () => {
 
 /** Replaces a computer with a new one that has only the exported file. */
 async function replace(host: string): Promise<void> {
-  await reader.follow(guide("Keep the settings"));
+  await reader.follow(guide("Save the settings"));
   const file = await on("home", "cat mesh.yaml");
   await world.add(host);
   for (const { name } of world.computers) await on(name, `cat >mesh.yaml <<'END'\n${file}END`);
@@ -118,7 +118,7 @@ async function expectNoDifference(): Promise<void> {
 
 test("8. a dead member", async () => {
   await replace("office");
-  await follow(["A member is dead", "2."].flatMap(guide));
+  await follow(["A host has failed", "2."].flatMap(guide));
   await expectNoDifference();
   await expectItLasts();
 });
