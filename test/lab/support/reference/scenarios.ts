@@ -140,7 +140,7 @@ const names: readonly Scenario[] = [
     bridge: "<server> 192.0.2.80",
   },
   {
-    name: "the name of an address",
+    name: "reverse DNS",
     see: async (place) =>
       (await place.in("client", `/usr/bin/getent hosts ${await place.addressOf("server")}`)).replace(
         /\.net$/,
@@ -151,7 +151,7 @@ const names: readonly Scenario[] = [
     needs: isDocker,
   },
   {
-    name: "an answer's time to live",
+    name: "DNS TTL",
     see: inClient("/usr/bin/dig +noall +answer @server. | awk '{ print $2 }'"),
     bridge: "600",
     differs: () => "1",
@@ -225,7 +225,7 @@ const packets: readonly Scenario[] = [
     bridge: "1 1",
   },
   {
-    name: "the host connects to a container's address",
+    name: "connections from the host to a container's address",
     see: async (place) => place.on("h1", `get ${await place.addressOf("server")} 2`),
     bridge: "server-host",
     differs: ({ kind, ground }) => (kind === "separate" && isDocker(ground) ? "failed" : undefined),
@@ -249,7 +249,7 @@ const ports: readonly Scenario[] = [
     bridge: "server-host",
   },
   {
-    name: "a published port, from a container of its host",
+    name: "connections to a published port from a container on the same host",
     see: async (place) =>
       (await Promise.all(["far", "server"].map((role) => place.in(role, `get ${published(place)} 3`)))).join(" "),
     bridge: "server-host server-host",
@@ -404,7 +404,7 @@ const networks: readonly Scenario[] = [
     isRare: true,
   },
   {
-    name: "egress by IPv6",
+    name: "IPv6 egress",
     async see(place) {
       await place.createNetwork("@dual", "--ipv6");
       await place.start("six", "", "@dual");
