@@ -15,23 +15,23 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "Other hosts do not reach {{ $labels.name }}."
-          remedy: "weave status. If the host is gone for good: weave host rm {{ $labels.name }}"
+          summary: "Host {{ $labels.name }} is unreachable from other hosts."
+          remedy: "Run weave status. If the host is permanently offline, run weave host rm {{ $labels.name }}"
       # A confined host may be a friend's, who may switch it off.
       - alert: WeaveHostDown
         expr: weave:host_down{confined="true"}
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "Other hosts do not reach the confined host {{ $labels.name }}."
-          remedy: "weave status. If the host is gone for good: weave host rm {{ $labels.name }}"
+          summary: "Confined host {{ $labels.name }} is unreachable from other hosts."
+          remedy: "Run weave status. If the host is permanently offline, run weave host rm {{ $labels.name }}"
       - alert: WeaveHostAlone
         expr: max by (instance) (weave:host_up) == 0 and on (instance) weave:host_up{confined="false"}
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} reaches no other host."
-          remedy: weave doctor on that host
+          summary: "{{ $labels.instance }} cannot reach any other host."
+          remedy: Run weave doctor on that host
       # The operator's job is called NAMESPACE/weave.
       - alert: WeaveScrapeFails
         expr: >
@@ -41,8 +41,8 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "Prometheus gets no metrics from the router at {{ $labels.instance }}."
-          remedy: weave status on that host
+          summary: "Prometheus cannot scrape metrics from the router at {{ $labels.instance }}."
+          remedy: Run weave status on that host
       - alert: WeaveScrapeFails
         expr: >
           up{job=~"(.*/)?weave"} == 0
@@ -51,15 +51,15 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "Prometheus gets no metrics from the confined host at {{ $labels.instance }}."
-          remedy: weave status on that host
+          summary: "Prometheus cannot scrape metrics from the confined host at {{ $labels.instance }}."
+          remedy: Run weave status on that host
       - alert: WeaveNotReady
         expr: weave_ready == 0 unless on (instance) weave_ephemeral
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "Containers on {{ $labels.instance }} cannot reach others, or cannot start."
-          remedy: weave status --ready
+          summary: "Containers on {{ $labels.instance }} cannot start or cannot reach other containers."
+          remedy: Run weave status --ready on that host
       # The wait is longer than the window, so that one outage does not count as loss. A direct path that loses nearly all is
       # blocked. One that loses less counts also while a relay replaces it.
       - alert: WeavePacketLoss
@@ -69,31 +69,31 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "The network between {{ $labels.instance }} and {{ $labels.name }} loses packets."
-          remedy: weave status connections
+          summary: "The network between {{ $labels.instance }} and {{ $labels.name }} is losing packets."
+          remedy: Run weave status connections on either host
       # It fires at once, and ends when the token is replaced. Every host reports the same intruders.
       - alert: WeaveClusterTokenStolen
         expr: max by (cluster) (weave_cluster_intruders) > 0
         labels: { severity: critical }
         annotations:
-          summary: "A host joined with the token of the cluster {{ $labels.cluster }}, and no Node has its key."
-          remedy: "On an admin: weave invite --cluster {{ $labels.cluster }} --replace. weave status names the host"
+          summary: "A host joined with the token for cluster {{ $labels.cluster }}, but no Node has its key."
+          remedy: "Run weave invite --cluster {{ $labels.cluster }} --replace on an admin host. Run weave status to see which host joined"
       # Only admins export this metric. A host that is down has its own alert.
       - alert: WeaveNotEnforced
         expr: max by (name) (weave_enforcement_missing) > 0
         for: 10m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.name }} is reachable, and does not enforce a policy, a removal or a revocation."
-          remedy: weave status on an admin
+          summary: "{{ $labels.name }} is reachable, but is not enforcing a policy, removal or revocation."
+          remedy: Run weave status on an admin host
       # Warnings about single events end after ten minutes.
       - alert: WeaveWarning
         expr: max by (host, kind) (weave_warnings) > 0 unless on (host) weave_host_info{ephemeral="true"}
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "The router of {{ $labels.host }} has a warning of the kind {{ $labels.kind }}."
-          remedy: weave status on that host
+          summary: "The router on {{ $labels.host }} is reporting a warning of kind {{ $labels.kind }}."
+          remedy: Run weave status on that host
       # Several targets may report one container or port. The wait also covers a start, during which both do not work yet.
       - alert: WeaveContainerUnhealthy
         expr: >
@@ -102,8 +102,8 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The container {{ $labels.container }} on {{ $labels.host }} fails its health check, or is cut off from the mesh."
-          remedy: weave ps --all-hosts, then the container's log
+          summary: "Container {{ $labels.container }} on {{ $labels.host }} is failing its health check or is cut off from the mesh."
+          remedy: Run weave ps --all-hosts, then check the container's log
       - alert: WeavePublishedPortDead
         expr: >
           max by (host, port, container) (weave_published_port_up) == 0
@@ -111,5 +111,5 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The port {{ $labels.port }} of {{ $labels.host }} does not lead to {{ $labels.container }}."
-          remedy: weave publish ls on that host
+          summary: "Published port {{ $labels.port }} on {{ $labels.host }} is not forwarding to {{ $labels.container }}."
+          remedy: Run weave publish ls on that host

@@ -170,7 +170,7 @@ async function answer(request: IncomingMessage, response: ServerResponse, answer
   if (path === "/session") return openSession(request, response, answers);
   if (!path.startsWith("/v1/")) return sendFile(response, path);
   if (!answers.access.admits({ cookie: cookieIn(request, answers.cookie), word: wordIn(request) }))
-    return refuse(response, 401, "there is no valid session. Run weave map, and open the link that it prints");
+    return refuse(response, 401, "no valid session. Run weave map and open the link that it prints");
   answers.answerRoute(request, response);
 }
 
@@ -180,7 +180,7 @@ async function answer(request: IncomingMessage, response: ServerResponse, answer
 function openSession(request: IncomingMessage, response: ServerResponse, { access, cookie }: Answers): void {
   const session = access.exchange(wordIn(request));
   if (session === undefined)
-    refuse(response, 401, "the link was already used, or has expired. Run weave map for a new link");
+    refuse(response, 401, "the link has expired or has already been used. Run weave map for a new link");
   else {
     const attributes = `Path=/; Max-Age=${sessionSeconds}; HttpOnly; SameSite=Strict`;
     response.writeHead(200, {
@@ -200,7 +200,11 @@ async function sendFile(response: ServerResponse, path: string): Promise<void> {
       ? undefined
       : await readFile(join(directory, name)).catch(fallBackTo(undefined, "map-file-is-unreadable"));
   if (name === undefined || content === undefined)
-    return refuse(response, 404, path === "/" ? "the page is not built yet; weave map builds it" : "no such file");
+    return refuse(
+      response,
+      404,
+      path === "/" ? "the page has not been built yet; run weave map to build it" : "no such file",
+    );
   response.writeHead(200, {
     "content-type": types[extname(name)] ?? "application/octet-stream",
     "content-length": content.length,

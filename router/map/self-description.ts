@@ -51,7 +51,7 @@ export class SelfDescription {
       const udpPath = isFound ? "sleeve" : last;
       const path = next === "tcp" ? "tcp" : udpPath;
       const via = path === "relay" ? peer.via : null;
-      const why = isFound ? "the direct path works again" : peer.why;
+      const why = isFound ? "the direct path is working again" : peer.why;
       const encrypted = status.datapath.encrypted && path !== "fast";
       // Heartbeats show the current loss of a direct path, even without traffic. They are not sent through relays, so a
       // relayed path shows the loss that `weave status` reports.

@@ -67,7 +67,7 @@ export async function serveMetrics(at: Endpoint | undefined, sources: MetricsSou
     return { warning: undefined, close: () => closeNow(server) };
   } catch (error) {
     const why = (error as Error).message;
-    const warning = `metrics are not served at ${formatEndpoint(at)}: ${why}; stop the program that ss -ltnp names, choose another --metrics-address, or set it to off`;
+    const warning = `cannot serve metrics at ${formatEndpoint(at)}: ${why}; stop the program that is using the port (see ss -ltnp), choose another --metrics-address, or set it to off`;
     return { warning, close: () => closeNow(server) };
   }
 }

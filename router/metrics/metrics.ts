@@ -50,7 +50,7 @@ export const metrics: readonly Metric<MetricsReading>[] = [
   counter("events_total", "Events by name, as in weave report.", ["event"], ({ events }) =>
     Object.entries(events).map(([event, count]) => [count, { event }]),
   ),
-  counter("ignored_errors_total", "Errors that needed no handling, by reason.", ["reason"], ({ ignoredErrors }) =>
+  counter("ignored_errors_total", "Errors that were safely ignored, by reason.", ["reason"], ({ ignoredErrors }) =>
     Array.from(ignoredErrors, ([reason, count]) => [count, { reason }]),
   ),
   gauge("connections", "Control connections by state.", ["state"], ({ status }) =>
@@ -70,13 +70,13 @@ export const metrics: readonly Metric<MetricsReading>[] = [
   singleGauge("ipam_allocated_addresses", "Addresses allocated by this host.", ({ status }) => status.ipam.allocated),
   singleGauge(
     "ipam_disputed_ranges",
-    "Ranges that more than one host claims.",
+    "Ranges claimed by more than one host.",
     ({ status }) => status.ipam.disputed.length,
   ),
   gauge("gossip_quarantined_records", "Invalid records that the router ignores.", ["channel"], ({ status }) =>
     byChannel(status.gossip.quarantined),
   ),
-  counter("gossip_refused_records_total", "Records refused because of a limit.", ["channel"], ({ status }) =>
+  counter("gossip_refused_records_total", "Records rejected because of a limit.", ["channel"], ({ status }) =>
     byChannel(status.gossip.refused),
   ),
   singleGauge(
@@ -86,7 +86,7 @@ export const metrics: readonly Metric<MetricsReading>[] = [
   ),
   singleGauge(
     "gossip_slow_neighbours",
-    "Neighbours that do not keep up with gossip.",
+    "Neighbours that cannot keep up with gossip.",
     ({ status }) => status.gossip.slowNeighbours,
   ),
   gauge("host_over_budget", "1 for each host whose messages were delayed in the last minute.", ["host"], ({ status }) =>
@@ -97,7 +97,7 @@ export const metrics: readonly Metric<MetricsReading>[] = [
   ),
   singleCounter(
     "datapath_starts_total",
-    "Datapath processes that this router started.",
+    "Datapath processes started by this router.",
     ({ status }) => status.datapath.starts,
   ),
   singleGauge("datapath_macs", "Entries in the MAC table.", ({ status }) => status.datapath.macs),

@@ -21,27 +21,29 @@ export const overviewMetrics: readonly Metric<MetricsReading>[] = [
     ownHost(reading)?.ephemeral ? 1 : null,
   ),
   singleGauge("confined", "1 if this host is confined.", (reading) => Number(ownHost(reading)?.confined ?? false)),
-  hostGauge("host_up", "1 if this router reaches the router of that member, directly or through others.", (host) =>
-    Number(host.downSince === null),
+  hostGauge(
+    "host_up",
+    "1 if the host's router is reachable from this router, directly or through other hosts.",
+    (host) => Number(host.downSince === null),
   ),
-  hostGauge("host_down_since_seconds", "Unix time at which this host found that member to be down.", (host) =>
+  hostGauge("host_down_since_seconds", "Unix time at which this host detected that the other host was down.", (host) =>
     seconds(host.downSince),
   ),
   gauge(
     "host_info",
-    "Always 1, for each host in --metrics-scope. An empty version: the host has not answered, so its warnings and published ports are unknown.",
+    "Always 1, for each host in --metrics-scope. An empty version means that the host has not responded, so its warnings and published ports are unknown.",
     ["host", "version", "ephemeral", "confined"],
     inScope(({ version }, host) => [[1, { version: shownVersion(version) ?? "", ...rolesOf(host) }]]),
   ),
   gauge(
     "warnings",
-    "Warnings in weave status, for each host in --metrics-scope. A kind without warnings has no series.",
+    "Warnings in weave status, for each host in --metrics-scope. Kinds with no warnings are omitted.",
     ["host", "kind"],
     inScope(({ warningCounts }) => warningCounts.map(({ kind, count }) => [count, { kind }])),
   ),
   gauge(
     "published_port_up",
-    "For each published port of the hosts in --metrics-scope: 1 if it works, 0 if weave publish ls names a problem or its host is down.",
+    "For each published port on the hosts in --metrics-scope: 1 if it is working, 0 if weave publish ls reports a problem or its host is down.",
     ["host", "address", "port", "container"],
     inScope(({ published }, { downSince }) =>
       published
@@ -54,7 +56,7 @@ export const overviewMetrics: readonly Metric<MetricsReading>[] = [
   ),
   gauge(
     "container_info",
-    "Always 1, for each container of the hosts in --metrics-scope. The labels are as in weave ps --all-hosts.",
+    "Always 1, for each container on the hosts in --metrics-scope. The labels match the output of weave ps --all-hosts.",
     ["id", "container", "host", "networks", "health"],
     inScope(({ containers }) =>
       containers.map(({ id, name, networks, health }) => [
@@ -65,7 +67,7 @@ export const overviewMetrics: readonly Metric<MetricsReading>[] = [
   ),
   counter(
     "container_bytes_total",
-    "Bytes that a container received (in) and sent (out) on the mesh. Another host reports its 256 busiest containers.",
+    "Bytes that a container received (in) and sent (out) on the mesh. Other hosts report only their 256 busiest containers.",
     ["id", "container", "host", "direction"],
     inScope(({ containers }) =>
       containers.flatMap(({ id, name, bytesIn, bytesOut }) =>

@@ -25,13 +25,13 @@ export const peerMetrics: readonly Metric<MetricsReading>[] = [
   peerGauge("peer_path", `1 for the path to the peer, as in weave status: ${paths.join(", ")}.`, ["path"], (peer) =>
     paths.map((path) => [Number(pathTo(peer).path === path), { path }]),
   ),
-  peerGauge("peer_rtt_seconds", "Round-trip time of the last probe of that path.", [], (peer) => {
+  peerGauge("peer_rtt_seconds", "Round-trip time of the last probe on the current path to the peer.", [], (peer) => {
     const { rttMicros } = pathTo(peer);
     return [[rttMicros === null ? null : rttMicros / 1e6]];
   }),
   peerGauge(
     "peer_loss_ratio",
-    "Share of the last minute's probes that did not reach the peer on that path. Absent without traffic.",
+    "Fraction of probes in the last minute that did not reach the peer on the current path. Absent when there is no traffic.",
     [],
     (peer) => [[pathTo(peer).loss]],
   ),
@@ -39,7 +39,7 @@ export const peerMetrics: readonly Metric<MetricsReading>[] = [
   peerCounter("peer_probes_total", "Probes sent on the direct path.", [], (peer) => [[peer.probes]]),
   peerCounter(
     "peer_probes_lost_total",
-    "Probes of the direct path that were unanswered when the next one was due.",
+    "Probes on the direct path that were unanswered when the next one was due.",
     [],
     (peer) => [[peer.probesLost]],
   ),

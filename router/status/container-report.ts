@@ -18,7 +18,7 @@ export function containerReport(rows: readonly EndpointRow[], refusals: readonly
   });
   const cutOff = rows.flatMap((row) => {
     const reason = isClosed(row)
-      ? `container ${row.description?.name ?? addressesOn(row).join(" ")} is cut off until its labels are known. See weave status on its host`
+      ? `container ${row.description?.name ?? addressesOn(row).join(" ")} is cut off until its labels are known. Run weave status on its host`
       : refusals.find(({ container, isCutOff }) => isCutOff && container === visibleContainerId(row))?.text;
     return reason === undefined ? [] : addressesOn(row).map((address) => ({ address, reason }));
   });

@@ -12,10 +12,10 @@ export function duplicateWarnings(
 ): readonly string[] {
   const warnings = duplicates.slice(0, namedMax).map(({ address, hosts }) => {
     const text = formatIpv4(address);
-    return `containers on ${hosts.map(label).toSorted().join(" and ")} have the same address ${text}. Run weave ipam ${text} on these hosts to find the containers, and create all but one of them again`;
+    return `containers on ${hosts.map(label).toSorted().join(" and ")} have the same address ${text}. Run weave ipam ${text} on these hosts to find the containers, then recreate all but one of them`;
   });
   const more = duplicates.length - namedMax;
   return more > 0
-    ? [...warnings, `${more} more addresses are in use twice; all are in the output of weave status --json`]
+    ? [...warnings, `${more} more addresses are duplicated; for the full list, run weave status --json`]
     : warnings;
 }

@@ -50,11 +50,13 @@ describe("an address", () => {
     world.partition([0, 0, 2]);
     world.runFor(10_000);
     const answer = explain(world, 0, text);
-    expect(answer.sentence).toMatch(/is claimed by h\d and h\d: no host gives it out; container c0 \(ethwe\)/);
+    expect(answer.sentence).toMatch(/is claimed by h\d and h\d, so no host allocates it; container c0 \(ethwe\)/);
     expect(answer).toMatchObject({ address: { state: "here" } });
     expect(answer.address?.claims.length).toBe(2);
     expect(answer.todo.join("\n")).toMatch(/weave detach/);
-    expect(explain(world, 0, "h2").todo).toEqual([expect.stringMatching(/^another host claims .* weave ipam 10\./)]);
+    expect(explain(world, 0, "h2").todo).toEqual([
+      expect.stringMatching(/^another host also claims .* weave ipam 10\./),
+    ]);
   });
 });
 
@@ -69,7 +71,7 @@ describe("a peer", () => {
     const answer = explain(world, 0, "h2");
     expect(answer.sentence).toMatch(/h2 owns 128 addresses \(50\.0% of the range, 1 in use\)/);
     expect(answer.peer).toMatchObject({ addresses: 128, ranges: [expect.any(String)] });
-    expect(answer.todo).toEqual([expect.stringMatching(/^h2 sends invalid records \(1 \S+\)/)]);
+    expect(answer.todo).toEqual([expect.stringMatching(/^h2 is sending invalid records \(1 \S+\)/)]);
     const refused = [{ peer: world.keyOf(0), reason: "record-signature", count: 3 }];
     expect(explain(world, 0, "h1", refused).todo).toEqual([expect.stringContaining("(3 record-signature)")]);
     expect(explain(world, 0, "h1").todo).toEqual([]);

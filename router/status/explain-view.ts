@@ -47,36 +47,37 @@ function addressSentence(found: AddressExplanation, status: RouterStatus, name: 
   const { ipam } = status;
   const text = formatIpv4(found.address);
   const held = found.state.kind === "here" ? found.state.owner : undefined;
-  const bearer = held && `container ${held.container} (${held.interface}) of this host`;
-  if (!ipam.range) return `there is no ring yet, so no host owns ${text}${bearer ? `; ${bearer} uses it` : ""}`;
+  const bearer = held && `container ${held.container} (${held.interface}) on this host`;
+  if (!ipam.range)
+    return `the address range has not been divided among hosts yet, so no host owns ${text}${bearer ? `; ${bearer} uses it` : ""}`;
   if (!found.inRange)
-    return `${text} is outside the mesh's range ${formatCidr(ipam.range)}${bearer ? `; ${bearer} uses it, because the user asked for it` : ", so no host gives it out"}`;
+    return `${text} is outside the mesh's range ${formatCidr(ipam.range)}${bearer ? `; ${bearer} uses it because it was requested explicitly` : ", so no host allocates it"}`;
   const owners = [...new Set(found.claims.map(({ owner }) => owner))];
   const [owner] = owners;
   if (owner === undefined || owners.length > 1)
-    return `${text} is claimed by ${listed(owners.map(name))}: no host gives it out${bearer ? `; ${bearer} uses it` : ""}`;
+    return `${text} is claimed by ${listed(owners.map(name))}, so no host allocates it${bearer ? `; ${bearer} uses it` : ""}`;
   const isOurs = owner === status.mesh.key;
   const owning = isOurs ? "this host" : name(owner);
   switch (found.state.kind) {
     case "here":
       return isOurs
         ? `${text} is used by ${bearer}`
-        : `${bearer} uses ${text}, which belongs to ${owning}; this host is asking for it`;
+        : `${bearer} uses ${text}, which belongs to ${owning}; this host is requesting it`;
     case "elsewhere": {
       const { peers } = found.state;
       const isOwners = peers.length === 1 && peers[0] === owner;
       return isOwners
-        ? `${text} was given to a container by ${owning}`
+        ? `${text} was allocated to a container by ${owning}`
         : `${text} belongs to ${owning}; ${listed(peers.map(name))} ${peers.length === 1 ? "has" : "have"} a container that uses it`;
     }
     case "withheld":
       return `${text} is reserved: this host's restored state does not show which container uses it`;
     case "quarantined":
-      return `${text} was released; this host gives it out again in ${Math.ceil(found.state.leftMs / 1_000)} s`;
+      return `${text} was released; this host can allocate it again in ${Math.ceil(found.state.leftMs / 1_000)} s`;
     case "free":
       return isReserved(found.address, status)
-        ? `${text} is the first or last address of the range, which no container gets`
-        : `${text} is free; ${owning} may give it out`;
+        ? `${text} is the first or last address of the range, which is never allocated to a container`
+        : `${text} is free; ${owning} can allocate it`;
   }
 }
 
@@ -93,13 +94,13 @@ function addressTodo(found: AddressExplanation, { ipam, mesh }: RouterStatus, na
   const { kind } = found.state;
   if (kind === "withheld")
     return [
-      `attach its container again with ${text}, or give it back: DELETE /v1/addresses/CONTAINER/INTERFACE?address=${text}`,
+      `reattach its container with ${text}, or release the address: DELETE /v1/addresses/CONTAINER/INTERFACE?address=${text}`,
     ];
   if (owner === undefined || owner === mesh.key || kind !== "here") return [];
   const reachable = ipam.owners.find(({ key }) => key === owner)?.reachable ?? false;
   return [
     reachable
-      ? `if this does not change, ${name(owner)} has given it to another container: run weave ipam ${text} there, and detach one of the two`
+      ? `if this persists, ${name(owner)} has allocated the address to another container; run weave ipam ${text} there, and detach one of the two containers`
       : `restart ${name(owner)}, or remove it with weave host rm`,
   ];
 }
@@ -111,9 +112,9 @@ function disputeTodo(
 ): readonly string[] {
   const gone = owners.filter((owner) => !known.find(({ key }) => key === owner)?.reachable);
   return [
-    "containers keep their addresses of this range, and one of the hosts hands the unused ones to the other automatically",
-    `run weave ps on ${listed(owners.map(name))}, and on one of them weave detach the containers that use this range`,
-    ...gone.map((owner) => `if ${name(owner)} is gone for good, remove it with weave host rm`),
+    "containers keep their addresses in this range, and one host automatically transfers the unused addresses to the other",
+    `run weave ps on ${listed(owners.map(name))}, then run weave detach on one of these hosts for the containers that use this range`,
+    ...gone.map((owner) => `if ${name(owner)} is permanently offline, remove it with weave host rm`),
   ];
 }
 
@@ -134,15 +135,15 @@ function claimView({ owner, range, origin }: ClaimExplanation, status: RouterSta
 function originText(origin: OwnershipOrigin, name: Shown): string {
   switch (origin.kind) {
     case "founder":
-      return `${name(origin.peer)} has owned it since it founded the mesh`;
+      return `${name(origin.peer)} has owned it since it bootstrapped the mesh`;
     case "transfer":
-      return `${name(origin.from)} gave it to ${name(origin.peer)}`;
+      return `${name(origin.from)} transferred it to ${name(origin.peer)}`;
     case "unconfirmed":
-      return `${name(origin.from)} gave it to ${name(origin.peer)}, and no admin has confirmed that yet`;
+      return `${name(origin.from)} transferred it to ${name(origin.peer)}, but no admin has confirmed the transfer yet`;
     case "confirmed":
-      return `another host gave it to ${name(origin.peer)}, and the admin ${name(origin.from)} confirmed that`;
+      return `another host transferred it to ${name(origin.peer)}, and admin ${name(origin.from)} confirmed the transfer`;
     case "decision":
-      return `decision ${origin.number} gave it to ${name(origin.peer)}, because its owner was removed`;
+      return `decision ${origin.number} assigned it to ${name(origin.peer)} because its previous owner was removed`;
   }
 }
 
@@ -154,7 +155,7 @@ function peerAnswer(status: RouterStatus, key: PeerKey): ExplainView {
   const percent = ipam.owners.find((owner) => owner.key === key)?.percent ?? 0;
   const share =
     addresses === 0 ? "no addresses" : `${addresses} addresses (${percent.toFixed(1)}% of the range, ${used} in use)`;
-  const state = key === mesh.key || isPresent(mesh.peers.get(key)) ? "" : ", and is not reachable";
+  const state = key === mesh.key || isPresent(mesh.peers.get(key)) ? "" : " and is unreachable";
   const malformed = gossip.neighbours.find(({ peer }) => peer === key)?.malformed ?? 0;
   const invalid = [
     ...quarantined,
@@ -162,13 +163,15 @@ function peerAnswer(status: RouterStatus, key: PeerKey): ExplainView {
     ...(malformed > 0 ? [{ reason: "gossip-malformed", count: malformed }] : []),
   ].map(({ reason, count }) => `${count} ${reason}`);
   return {
-    sentence: `${name} ${otherMesh ? `belongs to another mesh, ${toHex(otherMesh)}` : `owns ${share}`}${state}`,
+    sentence: `${name} ${otherMesh ? `belongs to a different mesh (${toHex(otherMesh)})` : `owns ${share}`}${state}`,
     todo: [
       ...disputed.map(
-        ({ range }) => `another host claims ${rangeText(range)} too; see weave ipam ${formatIpv4(range.start)}`,
+        ({ range }) => `another host also claims ${rangeText(range)}; see weave ipam ${formatIpv4(range.start)}`,
       ),
       ...(invalid.length > 0
-        ? [`${name} sends invalid records (${invalid.join(", ")}), which are ignored; check its version and its log`]
+        ? [
+            `${name} is sending invalid records (${invalid.join(", ")}), which are ignored; check its version and its log`,
+          ]
         : []),
     ],
     address: null,

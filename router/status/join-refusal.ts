@@ -18,6 +18,6 @@ export function joinRefusalOf({ mesh, ipam }: Pick<RouterStatus, "mesh" | "ipam"
   const { byRemote, message, code } = refused.reason;
   // Mark a remote message as a quotation. Any host at that address can send it, so it must not look like weave's
   // advice.
-  const speaker = byRemote ? "the other end says: " : "";
-  return `this host cannot join the mesh of ${refused.address}: ${speaker}${message} (${code})`;
+  const speaker = byRemote ? "the peer reports: " : "";
+  return `this host cannot join the mesh at ${refused.address}: ${speaker}${message} (${code})`;
 }

@@ -17,9 +17,10 @@ const hostsShownMax = 8;
  * because hosts with different secrets never learn of each other's mesh.
  */
 const join = {
-  invitation: "weave join TOKEN (TOKEN: from weave invite on an admin of the other mesh)",
-  password: "weave launch --password-file FILE ADDRESS (FILE: as before; ADDRESS: of a host of the other mesh)",
-  open: "weave launch --open ADDRESS (ADDRESS: of a host of the other mesh)",
+  invitation: "weave join TOKEN (get TOKEN by running weave invite on an admin host in the other mesh)",
+  password:
+    "weave launch --password-file FILE ADDRESS (use the same FILE as before, and the ADDRESS of a host in the other mesh)",
+  open: "weave launch --open ADDRESS (use the ADDRESS of a host in the other mesh)",
 };
 
 export function otherMeshesView(
@@ -30,7 +31,7 @@ export function otherMeshesView(
     ...ipam.foreignPeers.map(({ key, meshId }) => ({ meshId, host: hostLabel(named(key)) })),
     ...mesh.otherMeshes.map((seen) => ({ meshId: seen.meshId, host: `${hostLabel(seen)} at ${seen.address}` })),
   ];
-  const advice = `on each host of the smaller mesh (its containers must be attached again) run weave reset --force, then ${join[members.admission]}`;
+  const advice = `on each host in the smaller mesh, run weave reset --force, then ${join[members.admission]}, and reattach the host's containers`;
   return Array.from(
     Map.groupBy(met, ({ meshId }) => toHex(meshId)),
     ([meshId, rows]) => ({ meshId, hosts: rows.map(({ host }) => host), advice }),
@@ -39,6 +40,6 @@ export function otherMeshesView(
 
 /** Returns the warning that this host can reach another mesh. `ownId` is the id of this host's own mesh. */
 export function otherMeshWarning(ownId: string, { meshId, hosts, advice }: OtherMeshView): string {
-  const otherMesh = `${meshId.slice(0, 8)}, with ${abridged(hosts, hostsShownMax)}`;
-  return `two separate meshes meet here. This one: ${ownId.slice(0, 8)}. The other: ${otherMesh}. To join them: ${advice}`;
+  const otherMesh = `${meshId.slice(0, 8)}, which includes ${abridged(hosts, hostsShownMax)}`;
+  return `two separate meshes are in contact: this host's mesh ${ownId.slice(0, 8)} and mesh ${otherMesh}. To merge them: ${advice}`;
 }

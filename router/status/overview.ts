@@ -55,7 +55,7 @@ export class Overview implements Feature {
     this.#deps = deps;
     this.#platform = platform;
     this.#controller = deps.controllers.add({
-      name: "the stored times of outages",
+      name: "the stored outage times",
       warningKind: "other",
       enforces: [],
       inputs: { present: deps.revisions.present, members: deps.revisions.members },

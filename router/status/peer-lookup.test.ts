@@ -30,5 +30,5 @@ test("a name means a member before an ejected host, unless the command is about 
 test("a name that two members have is refused with their ids, which work", () => {
   expect(() => found("db")).toThrow("02:03 is running, 02:04 is down");
   expect([found("02:04"), found("333333333333")]).toEqual(["4", "3"]);
-  expect(() => found("33")).toThrow("no host is called 33");
+  expect(() => found("33")).toThrow('unknown host "33"');
 });

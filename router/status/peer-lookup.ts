@@ -19,7 +19,7 @@ export function resolvePeerKey(status: RouterStatus, peer: string, isEjected = f
   }));
   const found = findHost(peer, known, ({ key }) => (states.get(key) === "removed") === isEjected);
   if (found) return found.key;
-  throw apiError("PEER_UNKNOWN", `no host is called ${peer}; weave host ls lists the hosts`, { peer });
+  throw apiError("PEER_UNKNOWN", `unknown host "${peer}"; run weave host ls to list the hosts`, { peer });
 }
 
 /** All hosts that are or were members, own addresses or take part in the mesh, this host included. */

@@ -61,7 +61,7 @@ test.each<[string, Shape, string | undefined, string[]]>([
   ["no datapath process", { process: false }, undefined, ["datapath"]],
   ["a packet thread that never answered", { answeredMs: undefined }, undefined, ["datapath"]],
   ["a packet thread that hangs", { answeredMs: 2_600 }, undefined, ["datapath"]],
-  ["no bridge", {}, "the interface weave is gone", ["bridge"]],
+  ["no bridge", {}, "interface weave is missing", ["bridge"]],
   ["waiting for the founder", { ipam: "idle", isAlone: false }, undefined, ["addresses"]],
   ["an older copy of the state", { ipam: "quarantined" }, undefined, ["addresses"]],
   ["a twin", { fenced: true }, undefined, ["addresses"]],

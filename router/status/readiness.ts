@@ -50,26 +50,27 @@ export function readiness(status: RouterStatus, now: Millis, problems: Problems)
     { name: "bridge", ok: bridge === undefined, detail: bridge ?? `${overlayBridge} and ${overlayTap} are up` },
     addressesCheck(status),
     peersCheck(status),
-    { name: "protection", ok: protection === undefined, detail: protection ?? "all protections are in force" },
-    { name: "policy", ok: policy === undefined, detail: policy ?? "no policy waits to be enforced" },
-    { name: "level", ok: level === undefined, detail: level ?? "this release can read all records of the admins" },
-    { name: "names", ok: names === undefined, detail: names ?? "no container waits for the DNS server" },
-    { name: "starts", ok: starts === undefined, detail: starts ?? "no container waits for its start" },
+    { name: "protection", ok: protection === undefined, detail: protection ?? "all protections are enforced" },
+    { name: "policy", ok: policy === undefined, detail: policy ?? "no policy is waiting to be enforced" },
+    { name: "level", ok: level === undefined, detail: level ?? "this version can read all admin records" },
+    { name: "names", ok: names === undefined, detail: names ?? "no container is waiting for the DNS server" },
+    { name: "starts", ok: starts === undefined, detail: starts ?? "no container is waiting to start" },
   ];
   return { ready: checks.every(({ ok }) => ok), checks };
 }
 
 function datapathCheck({ datapath }: RouterStatus, now: Millis): Check {
   const name = "datapath" as const;
-  if (!datapath.process) return { name, ok: false, detail: "the datapath process is not running; weave logs says why" };
+  if (!datapath.process)
+    return { name, ok: false, detail: "the datapath process is not running; check weave logs for the reason" };
   const { answeredMs, pid } = datapath.process;
   if (answeredMs === undefined)
-    return { name, ok: false, detail: `process ${pid} is up, and its packet thread has not answered yet` };
+    return { name, ok: false, detail: `process ${pid} is running, but its packet thread has not responded yet` };
   const silentMs = answeredMs + now - datapath.asOf;
   const late = Math.round(silentMs / 1_000);
   if (silentMs > answerMsMax)
-    return { name, ok: false, detail: `the packet thread of process ${pid} has not answered for ${late} s` };
-  return { name, ok: true, detail: `the packet thread of process ${pid} answers` };
+    return { name, ok: false, detail: `the packet thread of process ${pid} has not responded for ${late} s` };
+  return { name, ok: true, detail: `the packet thread of process ${pid} is responding` };
 }
 
 function addressesCheck({ ipam, mesh, members, founding, preparedWait }: RouterStatus): Check {
@@ -90,7 +91,7 @@ function peersCheck({ mesh, datapath }: RouterStatus): Check {
   const working = datapath.peers.filter(
     ({ key, candidates }) => connected.has(key) && candidates.some(({ state }) => state === "in-use"),
   ).length;
-  const detail = `${working} of ${connected.size} connected hosts answer probes`;
+  const detail = `${working} of ${connected.size} connected hosts respond to probes`;
   // With many neighbours, the datapath opens a session only to a host with traffic, and probes only hosts with a
   // session. So an idle host may have no probed path, and is still ready.
   const idle = datapath.peers.filter(({ key, session, handshaking }) => connected.has(key) && !session && !handshaking);
@@ -100,7 +101,7 @@ function peersCheck({ mesh, datapath }: RouterStatus): Check {
 
 /** Says that one of the router's interfaces has been deleted, and what to do. */
 export function goneText(name: string): string {
-  return `the interface ${name} is gone; restart the router to create it: weave restart`;
+  return `interface ${name} is missing; restart the router to recreate it: weave restart`;
 }
 
 const freshMs: Millis = 1_000;
@@ -116,12 +117,12 @@ async function checkBridge(): Promise<string | undefined> {
       [overlayTap, tap],
     ] as const) {
       if (link === undefined) return goneText(name);
-      if (!link.isUp) return `the interface ${name} is down: ip link set dev ${name} up`;
+      if (!link.isUp) return `interface ${name} is down; run ip link set dev ${name} up`;
     }
     return tap?.master === overlayBridge || isRoutedTap(tap?.alias)
       ? undefined
       : `${overlayTap} is not a port of ${overlayBridge}`;
   } catch (error) {
-    return `interfaces cannot be read: ${(error as Error).message}`;
+    return `cannot read the network interfaces: ${(error as Error).message}`;
   }
 }

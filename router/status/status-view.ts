@@ -137,23 +137,23 @@ function warningsOf(
   if (status.members.otherKeySeen)
     add(
       "members",
-      "a neighbour has another recovery key, so it and this host ignore each other's admins, with their policies, removals and revocations. Run weave status on the host where weave admin rotate was run: it names the hosts that must still run weave admin trust FINGERPRINT",
+      "a peer has a different recovery key, so it and this host ignore each other's admins, including their policies, removals and revocations. Run weave status on the host where you ran weave admin rotate. It lists the hosts that still need to run weave admin trust FINGERPRINT",
     );
-  if (ipam.refused > 0) add("addresses", `${ipam.refused} address records were refused because a limit was reached`);
+  if (ipam.refused > 0) add("addresses", `${ipam.refused} address records were rejected because a limit was reached`);
   if (status.values.crowding !== undefined)
     add(
       "resources",
-      `the mesh's store of names and labels is full. ${hostLabel(hostNamesIn(status)(status.values.crowding as PeerKey))} has the most, so hosts drop its oldest ones. Remove names there, or eject it if you do not know it`,
+      `the mesh's store of names and labels is full. ${hostLabel(hostNamesIn(status)(status.values.crowding as PeerKey))} has the most entries, so its oldest ones are being dropped. Remove names on that host, or remove the host if you do not recognize it`,
     );
   for (const host of mesh.overBudget)
     add(
       "resources",
-      `${hostLabelsIn(status)(host)} sends more control messages than its budget allows, so this host delays them. Look for containers that restart in a loop there, or remove the host with weave host rm if you do not trust it`,
+      `${hostLabelsIn(status)(host)} is sending more control messages than its budget allows, so this host is delaying them. Look for containers in a restart loop on that host, or remove the host with weave host rm if you do not trust it`,
     );
   if (mesh.connections.some(lacksProxyLine))
     add(
       "connections",
-      "the reverse proxy on this host does not report its clients' addresses, so one stranger can lock out all hosts that connect through it. Add `proxy_protocol on` in nginx, or `send-proxy` in HAProxy (docs/guides/https.md)",
+      "the reverse proxy on this host does not report its clients' addresses, so a single unauthenticated client can lock out all hosts that connect through it. Add `proxy_protocol on` in nginx, or `send-proxy` in HAProxy (docs/guides/https.md)",
     );
   add("addresses", duplicateWarnings(ipam.duplicates(), hostLabelsIn(status)));
   if (ipam.takeoverAwaits.length > 0) add("addresses", takeoverWaitText(ipam.takeoverAwaits.map(hostLabelsIn(status))));
@@ -161,13 +161,13 @@ function warningsOf(
   if (disputed)
     add(
       "addresses",
-      `several hosts claim the same part of the range; weave ipam ${formatIpv4(disputed.first)} shows which, and what to do`,
+      `several hosts claim the same part of the range; run weave ipam ${formatIpv4(disputed.first)} to see which hosts and how to fix it`,
     );
   add("addresses", [...flappingTexts(status), ...forgeryTexts(status)]);
   if (facts.longestStallMs >= longStallMs)
     add(
       "resources",
-      `this router was held up for ${(facts.longestStallMs / 1_000).toFixed(1)} s within the last ten minutes: it was suspended, or is short of processor time (weave_router_longest_stall_seconds)`,
+      `this router stalled for ${(facts.longestStallMs / 1_000).toFixed(1)} s in the last ten minutes; it was either suspended or starved of CPU time (weave_router_longest_stall_seconds)`,
     );
   return warnings;
 }
@@ -211,7 +211,7 @@ function quarantineTexts(status: RouterStatus): readonly string[] {
   const text = (count: number, what: string, source: PeerKey | undefined) => {
     const hint =
       source === undefined ? "weave logs" : `weave ipam ${hostArgument(named(source), knownHosts(status).values())}`;
-    return `${count} invalid ${what} records were ignored; ${hint} shows why`;
+    return `${count} invalid ${what} records were ignored; run ${hint} to see why`;
   };
   const refused = sumOf(mesh.refusedRecords);
   return [
@@ -241,9 +241,9 @@ function forgeryTexts(status: RouterStatus): readonly string[] {
     )
     .map(
       ({ key, address }) =>
-        `this host drops packets that ${label(key)} sends from ${address}, because that host does not own the address (weave ipam ${address}). If this continues, eject that host. Only if a container there must route for others, run weave route approve HOST CIDR`,
+        `this host is dropping packets that ${label(key)} sends from ${address}, because that host does not own the address (weave ipam ${address}). If this continues, remove that host. Run weave route approve HOST CIDR only if a container there needs to route traffic for others`,
     );
-  return abridgedLines(texts, forgersShownMax, "hosts send from addresses that they do not own");
+  return abridgedLines(texts, forgersShownMax, "hosts are sending from addresses that they do not own");
 }
 
 function peersView({ mesh }: RouterStatus, named: (key: PeerKey) => HostWithName): PeerView[] {
@@ -293,12 +293,12 @@ function connectionView(
 
 export function reasonOf({ reason }: ConnectionStatus): string {
   if (!reason) return "";
-  return `${reason.byRemote ? "the other end says: " : ""}${reason.message} (${reason.code})`;
+  return `${reason.byRemote ? "the peer reports: " : ""}${reason.message} (${reason.code})`;
 }
 
 function targetView(target: string, { connections, ejectedTargets }: RouterStatus["mesh"]): TargetView {
   if (ejectedTargets?.has(target))
-    return { target, state: "removed", reason: "not dialled, because its host was ejected", retryInMs: null };
+    return { target, state: "removed", reason: "not connecting, because the host was removed", retryInMs: null };
   const connection = connections.find((candidate) => candidate.target === target);
   if (!connection) return { target, state: "connected otherwise", reason: "", retryInMs: null };
   return { target, state: connection.state, reason: reasonOf(connection), retryInMs: connection.retryInMs ?? null };

@@ -59,14 +59,14 @@ test("a path over TCP is not called direct, and a relay is named", () => {
 test("when nothing works, the first reason and the control connection's say why", () => {
   const answer = ask(statusWith([noFast, candidate("sleeve", "down", "silent")], broken));
   expect(answer).toMatchObject({ reachable: false, path: "none" });
-  expect(answer.sentence).toMatch(/no path to .* works: silent/);
+  expect(answer.sentence).toMatch(/no working path to .*: silent/);
   expect(answer.notes).toEqual(["control connection to 10.0.0.2:6783: retrying, gone (lost)"]);
   expect(ask(statusWith(undefined)).sentence).toMatch(/is unreachable/);
 });
 
 test("on this host it is the bridge, unless that is gone", () => {
   expect(ask(statusWith([]), "1")).toMatchObject({ reachable: true, path: "local" });
-  expect(ask(statusWith([]), "1", "the interface weave is gone")).toMatchObject({ reachable: false });
+  expect(ask(statusWith([]), "1", "interface weave is missing")).toMatchObject({ reachable: false });
 });
 
 test("the relay of the last packet does not count if a direct path works now, or if it leads nowhere", () => {

@@ -38,18 +38,19 @@ export function traceView(status: RouterStatus, { now, host, bridgeProblem }: Qu
   });
   if (bridgeProblem !== undefined) return none(bridgeProblem);
   if (host === status.mesh.key) return { ...known, path: "local", sentence: "packets stay on this host" };
-  if (seen === undefined) return none(`${name} is unreachable: no control connection leads to it`);
+  if (seen === undefined)
+    return none(`${name} is unreachable: there is no control connection to it, either directly or through other hosts`);
   const next = pathTo(seen).path;
   const last = candidates.find(({ state }) => state === "in-use");
   const used = next === "direct" && last?.path === "relay" ? candidates.find(({ path }) => path === "sleeve") : last;
   if (used === undefined || next === "unreachable") {
     const first = candidates.find(({ state }) => state === "down" || state === "idle");
-    return none(`no path to ${name} works: ${(first ?? seen).why}`);
+    return none(`no working path to ${name}: ${(first ?? seen).why}`);
   }
   const { pathText, rttMicros } = {
-    fast: { pathText: "directly, on the unencrypted fast path", rttMicros: seen.fast?.rttMicros ?? null },
+    fast: { pathText: "directly over the unencrypted fast path", rttMicros: seen.fast?.rttMicros ?? null },
     sleeve: { pathText: used.blocked ? `over TCP: ${used.why}` : "directly", rttMicros: seen.rttMicros },
-    relay: { pathText: `through the relay ${used.via}: ${used.why}`, rttMicros: used.rttMicros },
+    relay: { pathText: `through relay ${used.via}: ${used.why}`, rttMicros: used.rttMicros },
   }[used.path];
   return { ...known, rttMicros, path: used.path, via: used.via, sentence: `packets to ${name} go ${pathText}` };
 }

@@ -41,7 +41,7 @@ const panelOf = (page: Page) => page.getByRole("complementary");
 
 test("a click on a refused connection names the policy", () =>
   looking({}, async ({ page }) => {
-    await inGraph(page, "photos to backup, refused").locator("circle").click({ force: true });
+    await inGraph(page, "photos to backup, denied").locator("circle").click({ force: true });
     await panelOf(page).getByText("Denied by policy shop/db").waitFor();
     await page.keyboard.press("Escape");
     await panelOf(page).getByRole("link", { name: "proxy → shop-api-1" }).click();
@@ -70,15 +70,15 @@ test("a search marks a container and those that it talks to", () =>
 test("the internet is one row, which unfolds into names, and a refused name says how to allow it", () =>
   looking({}, async ({ page }) => {
     const rows = () => page.locator(".card.outside .row span").allTextContents();
-    const folded = ["Internet", "visitors", "30 sites", "cache.example.org"];
+    const folded = ["Internet", "external clients", "30 sites", "cache.example.org"];
     expect(await rows()).toEqual(folded);
     await inGraph(page, "30 sites 305 kB").click();
     await inGraph(page, "site0.example.com 10 kB").click();
     await panelOf(page).getByRole("heading", { name: "site0.example.com" }).waitFor();
     expect(await rows()).toContain("14 more");
     await page.keyboard.press("Escape");
-    await inGraph(page, "git to cache.example.org, refused").press("Enter");
-    await panelOf(page).getByText("run weave flows --denied on the host of git").waitFor();
+    await inGraph(page, "git to cache.example.org, denied").press("Enter");
+    await panelOf(page).getByText("run weave flows --denied on the host that runs git").waitFor();
     expect(await rows()).toEqual(folded);
     await page.getByRole("searchbox").fill("site29");
     await inGraph(page, "git to site29.example.com").waitFor();
@@ -92,11 +92,11 @@ const layout = `[
 
 test("published ports are drawn without traffic, and 200 visitors move nothing", () =>
   looking({}, async ({ page }) => {
-    for (const name of ["visitors to ports of vps", "ports of vps to photos", "grafana :443"])
+    for (const name of ["external clients to ports of vps", "ports of vps to photos", "grafana :443"])
       await inGraph(page, name).waitFor({ state: "attached" });
     const before = await page.evaluate(layout);
     visitors = 200;
-    await inGraph(page, "visitors 2 GB").waitFor();
+    await inGraph(page, "external clients 2 GB").waitFor();
     expect(await page.evaluate(layout)).toEqual(before);
     await inGraph(page, "443, 8080 published").click();
     await panelOf(page).getByRole("link", { name: "vps:8080 → photos:80 home" }).waitFor();
@@ -144,9 +144,9 @@ test("the view by project folds replicas and jobs, unfolds them by keyboard, and
     await page.getByRole("link", { name: "Projects" }).press("Enter");
     const inShop = (name: string) => page.getByRole("group", { name: "shop" }).getByRole("link", { name });
     await inShop("cache unprotected").waitFor();
-    await inShop(":5432 refused").waitFor();
+    await inShop(":5432 denied").waitFor();
     await inShop("service 10.48.0.7 3/4 ready").waitFor();
-    await panelOf(page).getByText("mail, on the network weave").waitFor();
+    await panelOf(page).getByText("mail, on network weave").waitFor();
     await inShop("12 finished").press("Enter");
     await inShop(markup).waitFor();
     await inShop("api ×4").press("Enter");
@@ -156,7 +156,7 @@ test("the view by project folds replicas and jobs, unfolds them by keyboard, and
     await panelOf(page).getByLabel("Policies").getByText("shop/api").waitFor();
     expect(await accessibility()).toEqual([]);
     expect(await page.evaluate("document.documentElement.scrollWidth <= innerWidth")).toBe(true);
-    await inGraph(page, "blog/worker to shop/db, refused, tcp/5432").press("Enter");
+    await inGraph(page, "blog/worker to shop/db, denied, tcp/5432").press("Enter");
     await panelOf(page).getByText("4 containers").waitFor();
   }));
 
@@ -164,7 +164,7 @@ test("with 300 containers, arrows between projects appear on demand, except refu
   looking({ projects: 20, dark: true }, async ({ page }) => {
     await page.getByRole("link", { name: "Projects" }).click();
     const between = () => page.locator("svg > g:not(.inner) title").allTextContents();
-    await expect.poll(between, { timeout: 100_000 }).toEqual(["blog/worker to shop/db, refused, tcp/5432"]);
+    await expect.poll(between, { timeout: 100_000 }).toEqual(["blog/worker to shop/db, denied, tcp/5432"]);
     await page.locator("[data-id='compose:wiki/api']").focus();
     await expect.poll(between, { timeout: 100_000 }).toContain("wiki/api to shop/api, tcp/3000");
   }));

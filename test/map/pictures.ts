@@ -127,7 +127,7 @@ async function photograph(browser: Browser, path: string, options: VisitOptions,
     "grafana → shop-database",
     "ci-runner → stats.example.com",
     "backup → mail",
-    "visitors → ports of vps",
+    "external clients → ports of vps",
   ])
     await page.getByRole("link", { name }).waitFor();
   if (click !== undefined) await page.getByRole("main").getByRole("link", { name: click }).first().press("Enter");

@@ -127,7 +127,12 @@ async function photograph(browser: Browser, path: string, options: VisitOptions,
   const { page } = await visit(browser, url, options);
   const inGraph = (name: string | RegExp) => page.getByRole("main").getByRole("link", { name }).first();
   await page.getByRole("link", { name: "Projects" }).click();
-  for (const name of ["4 finished", "blog/wordpress to shop/db", "edge/proxy to shop/web", "visitors to edge/proxy"])
+  for (const name of [
+    "4 finished",
+    "blog/wordpress to shop/db",
+    "edge/proxy to shop/web",
+    "external clients to edge/proxy",
+  ])
     await inGraph(name).waitFor({ state: "attached" });
   if (click !== undefined) await inGraph(click).press("Enter");
   await page.screenshot({ path });

@@ -15,7 +15,7 @@ const differenceMsMax = 5_000;
 /** An earlier year cannot be right, because this program did not exist then. */
 const yearLeast = 2026;
 const clockMatters =
-  "weave's invitations may expire too early or too late, logs of two hosts cannot be compared, and certificates of other programs fail";
+  "invitations may expire too early or too late, logs from different hosts cannot be compared, and other programs may fail to validate certificates";
 
 /**
  * Checks that this host's clock shows a plausible year, which needs neither a router nor another host. A machine
@@ -37,21 +37,22 @@ export function clockFindings(connections: readonly ConnectionView[]): readonly 
   if (off.length === 0)
     return told.length === 0
       ? []
-      : [okFinding("clock", `the clocks of ${plural(told.length, "connected host")} agree with this one's`)];
-  const next = "date -u on both hosts shows which one is wrong; synchronise it: timedatectl set-ntp true";
+      : [okFinding("clock", `this host's clock is in sync with ${plural(told.length, "connected host")}`)];
+  const next =
+    "run date -u on both hosts to see which clock is wrong, then synchronize it with timedatectl set-ntp true";
   // If this host disagrees with most of several hosts, then its own clock is probably the wrong clock.
   const [first] = off;
   if (off.length > 1 && off.length > told.length / 2 && first !== undefined)
     return [
       warn(
         "clock",
-        `this host's clock is ${difference(-first.aheadMs)} those of ${plural(off.length, "connected host")}`,
+        `this host's clock is ${difference(-first.aheadMs)} the clocks on ${plural(off.length, "connected host")}`,
         clockMatters,
-        "synchronise this host: timedatectl set-ntp true",
+        "synchronize this host's clock: timedatectl set-ntp true",
       ),
     ];
   return off.map(({ name, aheadMs }) =>
-    warn("clock", `the clock of ${name} is ${difference(aheadMs)} this host's`, clockMatters, next),
+    warn("clock", `the clock on ${name} is ${difference(aheadMs)} this host's`, clockMatters, next),
   );
 }
 
@@ -59,7 +60,7 @@ export function clockFindings(connections: readonly ConnectionView[]): readonly 
 export async function warnOfClocks(client: WeaveClient): Promise<void> {
   const { connections } = await client.call("GET /v1/status");
   const wrong = [ownClockFinding(Date.now()), ...clockFindings(connections)].find(({ level }) => level !== "ok");
-  if (wrong) note(`weave: warning: ${wrong.what}. Set the wrong clock: timedatectl set-ntp true`);
+  if (wrong) note(`weave: warning: ${wrong.what}. Run timedatectl set-ntp true on the host whose clock is wrong`);
 }
 
 /** @example difference(-90_000) // "1m 30s behind" */

@@ -8,13 +8,13 @@ export function cniFindings(confDir: string): readonly Finding[] {
   const file = networkFile({ confDir });
   if (!existsSync(file)) return [];
   const earlier = earlierNetworks({ confDir });
-  if (earlier.length === 0) return [okFinding("cni", `runtimes take ${file} first`)];
+  if (earlier.length === 0) return [okFinding("cni", `container runtimes load ${file} first`)];
   return [
     warn(
       "cni",
-      `runtimes take ${earlier.join(" and ")} before ${file}`,
-      "containerd, CRI-O and kubelet put containers on the first network by file name, which is not weave's",
-      `remove ${earlier.join(" and ")}, or rename ${earlier.length === 1 ? "it" : "them"} to come after 10-weave.conflist`,
+      `container runtimes load ${earlier.join(" and ")} before ${file}`,
+      "containerd, CRI-O and kubelet attach containers to the network whose file name sorts first, so they will not use weave",
+      `remove ${earlier.join(" and ")}, or rename ${earlier.length === 1 ? "it" : "them"} to sort after 10-weave.conflist`,
     ),
   ];
 }

@@ -28,7 +28,7 @@ const timeoutMs = 3_000;
 const discardPort = 9;
 /** A DNS query with an empty question section. The server refuses it at once, and does not forward it upstream. */
 const emptyQuery = Buffer.from([0x67, 0x83, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
-const traceAny = "weave trace FROM TO:PORT tests any connection";
+const traceAny = "run weave trace FROM TO:PORT to test a specific connection";
 const restart = "restart the router: weave restart";
 
 /** The source or destination of a probe: a container of this host, or a made-up container on another host. */
@@ -85,7 +85,7 @@ export async function containerFindings(report: ReportView, range: Cidr): Promis
       ? [
           unchecked(
             "firewall-forward",
-            `the paths of ${plural(unprobed, "container")} were not probed, because doctor probes at most ${containersMax} containers`,
+            `connectivity was not tested for ${plural(unprobed, "container")}, because doctor probes at most ${containersMax} containers`,
             traceAny,
           ),
         ]
@@ -120,12 +120,12 @@ function portFindings(
   if (port === undefined) return [];
   // A missing bridge has its own finding.
   if (!links.has(bridge) || (port.master === bridge && port.isUp)) return [];
-  const subject = `the port ${port.name} of container ${nameOf(attachment, report)}`;
+  const subject = `port ${port.name} of container ${nameOf(attachment, report)}`;
   const why = "the container is cut off from the mesh. Another program, such as a network manager, changed the port";
   if (port.master === bridge) return [fail("container-port", `${subject} is down`, why, `ip link set ${port.name} up`)];
   // The router itself puts a port back that is on no bridge.
   const remedy = port.master === undefined ? restart : `ip link set ${port.name} nomaster`;
-  return [fail("container-port", `${subject} is not on the bridge ${bridge}`, why, remedy)];
+  return [fail("container-port", `${subject} is not attached to bridge ${bridge}`, why, remedy)];
 }
 
 /** Finds containers whose MTU exceeds the mesh's. A bridge drops a frame that is too large, and sends no ICMP error. */
@@ -141,8 +141,8 @@ function mtuFindings(containers: readonly Container[], links: ReadonlyMap<string
     fail(
       "container-mtu",
       `these containers have a larger MTU than the mesh: ${names}`,
-      "their large packets to other hosts are lost, so connections may hang",
-      "restart them, or repeat their weave attach. If a CNI configuration sets mtu, lower it first",
+      "large packets that they send to other hosts are lost, so connections may hang",
+      "restart these containers, or run weave attach for them again. If a CNI configuration sets mtu, lower it first",
     ),
   ];
 }
@@ -178,7 +178,7 @@ const answersOpening: Opening = {
 };
 
 function dnsFindings(results: readonly Result[]): readonly Finding[] {
-  const why = `containers that ask ${linkLocalAddress} find no names`;
+  const why = `containers that use the DNS server at ${linkLocalAddress} cannot resolve names`;
   for (const { fate, answer, ends, protocol, from, opening } of results) {
     const name = `container ${ends[0]?.name} (${protocol.toUpperCase()})`;
     if (isObstacle(fate))
@@ -189,11 +189,11 @@ function dnsFindings(results: readonly Result[]): readonly Finding[] {
   }
   const asked = results.filter(({ isDelivered, fate }) => isDelivered && fate.kind === "passed");
   const answered = asked.filter(({ answer }) => answer !== undefined).length;
-  if (answered > 0) return [okFinding("dns", `the DNS server answers ${plural(answered, "container")}`)];
-  if (asked.length > 0) return [fail("dns", "the DNS server does not answer containers", why, restart)];
+  if (answered > 0) return [okFinding("dns", `the DNS server responded to ${plural(answered, "container")}`)];
+  if (asked.length > 0) return [fail("dns", "the DNS server is not responding to containers", why, restart)];
   if (results.length === 0) return [];
   const what = "DNS from containers was not checked, because no probe reached the server";
-  return [unchecked("dns", what, "look up a name inside a container")];
+  return [unchecked("dns", what, "try resolving a name from inside a container")];
 }
 
 /** Returns the firewall exception for packets forwarded between two interfaces. Undefined matches any interface. */
@@ -220,7 +220,7 @@ function connections(start: End, end: End, opening: Opening, toMac: string | und
   });
 }
 
-const remote = { name: "containers of other hosts", mac: probeMac };
+const remote = { name: "containers on other hosts", mac: probeMac };
 
 /** Returns the probes for the containers of one subnet: from and to another host, and to the next local container. */
 function bridgedProbes(group: readonly Container[]): readonly ContainerProbe[] {
@@ -280,10 +280,10 @@ function forwardFindings(results: readonly Result[]): readonly Finding[] {
   });
   // Report success only if a probe passed: a probe that weave's own policy drops never meets other programs' rules.
   if (findings.length === 0 && results.some(({ fate }) => fate.kind === "passed"))
-    return [okFinding("firewall-forward", "no other program's rule drops connections between containers")];
+    return [okFinding("firewall-forward", "no third-party firewall rule drops connections between containers")];
   if (findings.length === 0 && results.length > 0) {
     const what =
-      "other programs' rules for containers were not checked, because weave's own rules or policies stop each probe";
+      "third-party firewall rules for containers were not checked, because weave's own rules or policies blocked every probe";
     return [unchecked("firewall-forward", what, traceAny)];
   }
   return [...Map.groupBy(findings, ({ next }) => next).values()].flatMap((same) => same.slice(0, 1));

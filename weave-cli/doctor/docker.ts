@@ -3,8 +3,9 @@ import { isDockerRunning, isDockerStopped } from "../../host/runtimes/docker-dae
 import { type Finding, okFinding } from "./finding.ts";
 
 export function dockerFindings(): readonly Finding[] {
-  if (isDockerRunning()) return [okFinding("docker", "Docker runs")];
+  if (isDockerRunning()) return [okFinding("docker", "Docker is running")];
   if (!isDockerStopped()) return [];
-  const next = "systemctl start docker; a running router then creates Docker's network weave";
-  return [{ ...okFinding("docker", "Docker is installed, but does not run"), next }];
+  const next =
+    "run systemctl start docker; if the router is running, it will then create the Docker network named weave";
+  return [{ ...okFinding("docker", "Docker is installed but not running"), next }];
 }

@@ -61,7 +61,7 @@ export interface DoctorView {
 }
 
 export async function doctor(options: { readonly json?: boolean; readonly verbose?: boolean }): Promise<void> {
-  if (!options.json && process.stderr.isTTY) note("weave: checking this host, and sending test packets");
+  if (!options.json && process.stderr.isTTY) note("weave: checking this host and sending test packets");
   const client = new WeaveClient({ timeoutMs: 15_000 });
   const { report, problem } = await reportIfAny(client);
   const configuration = await configurationIn(configFile, report !== undefined);
@@ -124,8 +124,12 @@ function untestedPaths(behindDeadUplinks: number, surplus: number): readonly Fin
       ? [unchecked("tcp", `the underlay to ${plural(count, "host")} was not tested, because ${reason}`, next)]
       : [];
   return [
-    ...about(behindDeadUplinks, "the tests would take a dead uplink", "repair the uplink, and run weave doctor again"),
-    ...about(surplus, `doctor tests at most ${pathsMax} hosts`, "weave trace HOST tests any host"),
+    ...about(
+      behindDeadUplinks,
+      "the tests would use an uplink that is down",
+      "fix the uplink, then run weave doctor again",
+    ),
+    ...about(surplus, `doctor tests at most ${pathsMax} hosts`, "run weave trace HOST to test a specific host"),
   ];
 }
 
@@ -138,7 +142,7 @@ async function packetFindings(
     return [
       unchecked(
         "firewall",
-        "the firewall and the routing rules were not checked, because that needs root",
+        "the firewall and routing rules were not checked, because that requires root",
         "sudo weave doctor",
       ),
     ];
@@ -151,22 +155,22 @@ async function packetFindings(
     // The remaining checks need a router. The finding with the code `router` tells the user that they were skipped.
     if (report === undefined) return findings;
     if (isMisrouted) {
-      const what = "the paths of containers were not checked, because a routing rule takes their packets";
-      return [...findings, unchecked("firewall-forward", what, "correct the rule, and run weave doctor again")];
+      const what = "container connectivity was not checked, because a routing rule diverts container traffic";
+      return [...findings, unchecked("firewall-forward", what, "fix the rule, then run weave doctor again")];
     }
     pushAll(findings, await containerFindings(report, range));
     if (report.status.ipam.mode === "bridged") pushAll(findings, await ingressFindings(range));
   } catch (error) {
     const what = `the firewall was not checked: ${(error as Error).message}`;
     const next = isInUserNamespace
-      ? `test packets need an eBPF program. Read the rules yourself, or ${privilegeRemedy}`
-      : "test packets need /dev/net/tun and CONFIG_NET_CLS_BPF. Without them, read the rules yourself";
-    findings.push(warn("firewall", what, "a rule may drop weave's packets", next));
+      ? `sending test packets requires an eBPF program. Review the firewall rules manually, or ${privilegeRemedy}`
+      : "sending test packets requires /dev/net/tun and CONFIG_NET_CLS_BPF. If they are unavailable, review the firewall rules manually";
+    findings.push(warn("firewall", what, "a firewall rule may be dropping weave's packets", next));
   }
   return findings;
 }
 
-/** @example "FAIL  disk  the disk of /var/lib/weave is full …\n      why: …\n      do:  …" */
+/** @example "FAIL  disk  the disk containing /var/lib/weave is full …\n      why: …\n      do:  …" */
 function doctorText({ findings, failures, warnings, unchecked: skipped }: DoctorView, isVerbose: boolean): string {
   const width = maxOf(findings.map(({ code }) => code.length));
   // Print the problems last, because a terminal shows the end of a long output.
@@ -194,9 +198,14 @@ async function reportIfAny(client: WeaveClient): Promise<{ report?: ReportView; 
   } catch (error) {
     if (!(error instanceof WeaveError)) throw error;
     if (error.code === "API_UNREACHABLE") return {};
-    const why = "the mesh cannot be checked without it";
+    const why = "the mesh cannot be checked without the router";
     return {
-      problem: fail("router", `the router does not answer: ${error.message}`, why, "weave logs; weave restart"),
+      problem: fail(
+        "router",
+        `the router is not responding: ${error.message}`,
+        why,
+        "check weave logs, then run weave restart",
+      ),
     };
   }
 }
@@ -253,13 +262,13 @@ async function configurationIn(path: string, isRouterRunning: boolean): Promise<
     const parsed = parseConfigFile(configuration, path);
     // An invalid value may be the reason why no router runs. Validation reads the files with secrets, so it needs root.
     if (!isRouterRunning && process.geteuid?.() === 0) await checkOrders({ configuration, arguments: [] });
-    return { ...parsed, findings: [okFinding(code, `${path} can be read`)] };
+    return { ...parsed, findings: [okFinding(code, `${path} is readable`)] };
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return { ...nothing, findings: [] };
     const matters = "the router cannot start";
     const found =
       error instanceof WeaveError
-        ? fail(code, error.message, matters, `correct ${path}; see weave launch --help-all`)
+        ? fail(code, error.message, matters, `fix ${path}; see weave launch --help-all`)
         : fail(code, `${path} cannot be read: ${(error as Error).message}`, matters, `chmod u+r ${path}`);
     return { ...nothing, findings: [found] };
   }

@@ -34,12 +34,12 @@ export function isObstacle(fate: Fate | undefined): fate is Obstacle {
 /** @example "dropped by the policy of ip filter INPUT (ufw)" */
 export function obstacleText(obstacle: Obstacle): string {
   if (obstacle.kind === "dropped") return `dropped by ${placeText(obstacle.by)}${isUfws(obstacle.by) ? " (ufw)" : ""}`;
-  if (obstacle.at === "start") return "lost before the firewall";
-  if (obstacle.at === "routing") return "lost where the kernel routes it";
+  if (obstacle.at === "start") return "lost before reaching the firewall";
+  if (obstacle.at === "routing") return "lost during routing";
   return `dropped in ${obstacle.at.toUpperCase()} outside nftables, probably by iptables-legacy`;
 }
 
-const lasting = " (add it to the host's saved rules too)";
+const lasting = " (also add it to the host's saved rules)";
 
 /** Returns the command that removes the obstacle. `address` is an address of the probe, and selects IPv4 or IPv6. */
 export function remedyFor(obstacle: Obstacle, address: string, opening: Opening): string {
@@ -49,9 +49,8 @@ export function remedyFor(obstacle: Obstacle, address: string, opening: Opening)
   if (at === "start")
     return "check that the interface is up and has no filter: ip link; tc filter show dev NAME ingress";
   if (at === "routing") return `check the routes, and that the interfaces are up: ip rule; ip route get ${address}`;
-  if (at === "prerouting" || at === "postrouting")
-    return `find the rule with ${iptables}-legacy-save -c, and delete it`;
-  const ufw = isUfwEnabled() ? `ufw ${opening.ufwFirst}; if the rule is not ufw's: ` : "";
+  if (at === "prerouting" || at === "postrouting") return `find the rule with ${iptables}-legacy-save -c and delete it`;
+  const ufw = isUfwEnabled() ? `ufw ${opening.ufwFirst}; if ufw does not manage the rule: ` : "";
   return `${ufw}${iptables}-legacy -I ${at.toUpperCase()} ${opening.iptables} -j ACCEPT${lasting}`;
 }
 
@@ -76,9 +75,9 @@ function firewalldRemedy(chain: string, { firewalld }: Opening): string {
   // firewalld's IPv6 reverse-path filter also sees bridged frames, and no zone is exempt from it. It drops packets
   // whose source has no route, and the router adds routes only for the mesh's addresses. So the filter must be off.
   if (chain === "filter_PREROUTING")
-    return "sed -i 's/^IPv6_rpfilter=.*/IPv6_rpfilter=no/' /etc/firewalld/firewalld.conf && firewall-cmd --reload (this turns off its check of IPv6 source addresses)";
+    return "sed -i 's/^IPv6_rpfilter=.*/IPv6_rpfilter=no/' /etc/firewalld/firewalld.conf && firewall-cmd --reload (this disables firewalld's IPv6 source address check)";
   if (firewalld === undefined || /_(deny|pre)$/.test(chain))
-    return "remove the rich rule or policy: firewall-cmd --list-all-zones and --list-all-policies show them";
+    return "remove the rich rule or policy; to find it, run firewall-cmd --list-all-zones and firewall-cmd --list-all-policies";
   const zone = /^filter_IN_([\w-]+)$/.exec(chain)?.[1];
   const inZone = (words: string) =>
     zone === undefined || words.startsWith("--zone") ? words : `--zone=${zone} ${words}`;

@@ -17,29 +17,29 @@ export async function hostNamesFindings(client: WeaveClient, mayLookUp: boolean)
   const notChecked = (reason: string) => [
     unchecked(
       "host-names",
-      `the host's own look-ups were not checked, because ${reason}`,
+      `name resolution on the host was not checked, because ${reason}`,
       "run weave doctor again after you have fixed the other findings",
     ),
   ];
-  if (view === undefined) return notChecked("the router did not list the names");
+  if (view === undefined) return notChecked("the router did not return its DNS names");
   if (view.listening.length === 0 || (await ipv4Addresses(overlayBridge)).length === 0) return [];
   // On a Kubernetes node the router runs in a pod, and cannot configure the node's resolver.
   if (process.env["KUBERNETES_SERVICE_HOST"] !== undefined) return [];
-  if (!mayLookUp) return notChecked("another check has failed");
+  if (!mayLookUp) return notChecked("another check failed");
   const { domain, names } = view;
   const sample = names.find(
     ({ name, network }) => network === undefined && name.endsWith(`.${domain}`) && !name.startsWith("*"),
   );
   const remedy = await remedyFor(domain, sample?.name);
-  if (remedy === undefined) return [okFinding("host-names", "programs on this host find containers by name")];
-  return [{ ...okFinding("host-names", "programs on this host do not find containers by name"), next: remedy }];
+  if (remedy === undefined) return [okFinding("host-names", "programs on this host can resolve container names")];
+  return [{ ...okFinding("host-names", "programs on this host cannot resolve container names"), next: remedy }];
 }
 
 /** Returns what to do so that the host resolves the mesh's names, or undefined if it does. `sample` is a known name. */
 async function remedyFor(domain: string, sample: string | undefined): Promise<string | undefined> {
   if (serversIn(resolvConf)[0] === linkLocalAddress) return undefined;
   if (resolvedInstance() === undefined)
-    return `run systemd-resolved, or make "nameserver ${linkLocalAddress}" the first line of ${resolvConf}`;
+    return `enable systemd-resolved, or make "nameserver ${linkLocalAddress}" the first line of ${resolvConf}`;
   if (resolvedSearches(domain) === false) return "look for resolved-not-configured in weave logs";
   const isFound = sample === undefined || (await lookup(sample).then(Boolean, () => false));
   return isFound ? undefined : `run ln -sf /run/systemd/resolve/stub-resolv.conf ${resolvConf}`;

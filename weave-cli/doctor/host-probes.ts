@@ -50,9 +50,9 @@ export async function hostProbeFindings(
   if (findings.length > 0) return isForNewHost ? besideOpenVpn(findings, port) : findings;
   if (results.length === 0) {
     const what = `the firewall was not checked for port ${port}, because this host has no route to another host`;
-    return [unchecked("firewall", what, "connect the host to a network, and run weave doctor again")];
+    return [unchecked("firewall", what, "connect the host to a network, then run weave doctor again")];
   }
-  return [okFinding("firewall", `TCP and UDP ${port} pass this host's firewall in both directions`)];
+  return [okFinding("firewall", `this host's firewall allows TCP and UDP ${port} in both directions`)];
 }
 
 /**
@@ -109,7 +109,7 @@ async function besideOpenVpn(findings: readonly Finding[], port: number): Promis
   return findings.map((finding) => {
     if (finding.level !== "warn") return finding;
     const what = `${finding.what}; hosts can still join through the VPN on ${vpn}`;
-    return { ...finding, level: "ok", what, next: `only for hosts outside the VPN: ${finding.next}` };
+    return { ...finding, level: "ok", what, next: `needed only for hosts outside the VPN: ${finding.next}` };
   });
 }
 
@@ -157,8 +157,8 @@ async function probesOf(
 const consequences = {
   "firewall-tcp-input": "other hosts cannot connect to this host",
   "firewall-tcp-output": "this host cannot connect to other hosts",
-  "firewall-udp-input": "containers' packets may need a relay or TCP, which is much slower",
-  "firewall-udp-output": "containers' packets need a relay or TCP, which is much slower",
+  "firewall-udp-input": "container traffic may have to use a relay or TCP, which is much slower",
+  "firewall-udp-output": "container traffic has to use a relay or TCP, which is much slower",
 };
 
 /** At most one finding for the probes of one protocol and direction. */
@@ -171,7 +171,7 @@ function findingOf(results: readonly (HostProbe & ProbeResult)[]): readonly Find
   const others = new Set(stopped.map((result) => result.underlayPath)).size - 1;
   const hosts = `${underlayPath?.name ?? "other hosts"}${others > 0 ? ` and ${others} more` : ""}`;
   const what = `${protocol.toUpperCase()} ${port} ${hook === "input" ? "from" : "to"} ${hosts} is ${obstacleText(fate)}`;
-  if (first.isOptional) return [okFinding(code, `${what}; a host behind a NAT does not need it`)];
+  if (first.isOptional) return [okFinding(code, `${what}; a host behind NAT does not need this port open`)];
   const next = remedyFor(fate, hook === "input" ? first.from : first.to, openingOf(first));
   // If the probe stands for a host that may join later, only warn: the rules may admit just the hosts that really will.
   return [(underlayPath === undefined ? warn : fail)(code, what, consequences[code], next)];

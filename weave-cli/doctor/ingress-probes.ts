@@ -32,10 +32,16 @@ export async function ingressFindings(range: Cidr): Promise<readonly Finding[]> 
     if (fate.kind !== "dropped" || fate.by.table.name !== firewalldTable.name || !/_(FWD|FORWARD)/.test(fate.by.chain))
       continue;
     const what = `IPv4 from ${origin.device} to containers is ${obstacleText(fate)}`;
-    const why = "the machines behind this interface cannot connect to containers";
+    const why = "machines behind this interface cannot connect to containers";
     return [fail("firewall-forward", what, why, firewalldCommand(firewalldIngress(range)))];
   }
   if (probes.length <= probesMax) return [];
   const what = `${probes.length - probesMax} paths from this host's other networks to containers were not probed, because there are too many`;
-  return [unchecked("firewall-forward", what, "connect to a container from each network that shall reach containers")];
+  return [
+    unchecked(
+      "firewall-forward",
+      what,
+      "try connecting to a container from each network that needs access to containers",
+    ),
+  ];
 }

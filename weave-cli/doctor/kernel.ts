@@ -19,17 +19,17 @@ export function kernelFindings(facts: KernelFacts): readonly Finding[] {
 }
 
 const needs: Readonly<Record<SystemRequirement["name"], readonly [code: DiagnosisCode, why: string]>> = {
-  root: ["root", "many checks need root, and are skipped"],
-  "/dev/net/tun": ["tun", "the packet thread takes containers' frames from a TAP device"],
-  "/proc/sys": ["sysctl", "each container's interface needs settings there"],
+  root: ["root", "many checks require root and were skipped"],
+  "/dev/net/tun": ["tun", "the packet thread reads container traffic from a TAP device"],
+  "/proc/sys": ["sysctl", "the router uses it to configure each container's interface"],
   nsenter: ["programs", "the router needs it to run programs in other network namespaces"],
 };
 
 function requirement({ name, met, remedy }: SystemRequirement): Finding {
   const [code, why] = needs[name];
-  if (met) return okFinding(code, name === "root" ? "the command runs as root" : `${name} can be used`);
-  if (name === "root") return warn(code, "the command does not run as root", why, "sudo weave doctor");
-  return fail(code, `${name} is missing, or cannot be used`, why, remedy);
+  if (met) return okFinding(code, name === "root" ? "doctor is running as root" : `${name} is available`);
+  if (name === "root") return warn(code, "doctor is not running as root", why, "sudo weave doctor");
+  return fail(code, `${name} is missing or unusable`, why, remedy);
 }
 
 function forwarding({ forwards }: KernelFacts): readonly Finding[] {
@@ -37,9 +37,9 @@ function forwarding({ forwards }: KernelFacts): readonly Finding[] {
   return [
     fail(
       "ip-forward",
-      "this host is a gateway of containers, and its bridge does not forward IPv4",
-      "its containers reach the mesh, and nothing beyond it; Services do not work",
-      "weave launch; a running router turns forwarding on again within seconds, and weave logs says why if it cannot",
+      "this host is a gateway for containers, but IPv4 forwarding is disabled on its bridge",
+      "its containers cannot reach anything outside the mesh, and Services do not work",
+      "run weave launch. A running router re-enables forwarding within seconds; if it does not, check weave logs for the reason",
     ),
   ];
 }
@@ -51,12 +51,12 @@ function forwarding({ forwards }: KernelFacts): readonly Finding[] {
 function unprivileged({ isInUserNamespace }: KernelFacts): readonly Finding[] {
   if (!isInUserNamespace) return [];
   const programs =
-    "an unprivileged container cannot load eBPF programs. So there is no checksum guard and no XDP, the gate does not cover docker_gwbridge and LAN ports, and doctor cannot test the firewall";
+    "an unprivileged container cannot load eBPF programs. As a result, the checksum guard and XDP are unavailable, the gate does not cover docker_gwbridge or LAN ports, and doctor cannot test the firewall";
   const buffers =
-    "an unprivileged container cannot enlarge socket buffers beyond the outer machine's limits, which may cost speed and refuse large policies";
+    "an unprivileged container cannot enlarge socket buffers beyond the limits of the machine that runs it, which may reduce throughput and prevent large policies from loading";
   const limits = "sysctl -w net.core.rmem_max=16777216 net.core.wmem_max=16777216";
   return [
-    { ...okFinding("unprivileged", programs), next: `if you need these, ${privilegeRemedy}` },
+    { ...okFinding("unprivileged", programs), next: `if you need these features, ${privilegeRemedy}` },
     { ...okFinding("unprivileged", buffers), next: `on the machine that runs this container: ${limits}` },
   ];
 }
@@ -67,11 +67,11 @@ function unprivileged({ isInUserNamespace }: KernelFacts): readonly Finding[] {
  */
 function options({ missingOptions }: KernelFacts): readonly Finding[] {
   if (missingOptions === undefined)
-    return [unchecked("kernel", "the kernel's options were not checked, because that needs root", "sudo weave doctor")];
+    return [unchecked("kernel", "kernel options were not checked, because that requires root", "sudo weave doctor")];
   if (missingOptions.length === 0) return [okFinding("kernel", "the kernel has the options that weave uses")];
   return missingOptions.map((option) =>
     option.isRequired
-      ? fail("kernel", lackText(option), "no router starts without it", kernelRemedy)
-      : { ...okFinding("kernel", lackText(option)), next: `if you need that, ${kernelRemedy}` },
+      ? fail("kernel", lackText(option), "the router cannot start without it", kernelRemedy)
+      : { ...okFinding("kernel", lackText(option)), next: `if you need this feature, ${kernelRemedy}` },
   );
 }

@@ -72,19 +72,19 @@ test("hosts that were not probed or not listed are reported as not checked", () 
 test("the remedy for a host that is gone is the command that ends the warning", () => {
   const remedies = (status: object) => {
     const connections = ["10.0.0.4", "[fd00::4]:6783"].map((remote) => connection({ state: "retrying", remote }));
-    return problems(facts({}, { connections, ...status })).map((text) => text.split("for good: ")[1]);
+    return problems(facts({}, { connections, ...status })).map((text) => text.split("permanently offline, run ")[1]);
   };
-  expect(remedies({})).toEqual(["weave host rm h4 (on an admin)"]);
+  expect(remedies({})).toEqual(["weave host rm h4 (on an admin host)"]);
   const replacement = { id: "02:new", name: "h4", reachable: true, connections: [] };
-  expect(remedies({ peers: [replacement] })).toEqual(["weave host rm 02:h4 (on an admin)"]);
+  expect(remedies({ peers: [replacement] })).toEqual(["weave host rm 02:h4 (on an admin host)"]);
   const hostile = [connection({ state: "retrying", name: "h4; reboot" })];
-  expect(remedies({ connections: hostile })).toEqual(["weave host rm 02:h4 (on an admin)"]);
+  expect(remedies({ connections: hostile })).toEqual(["weave host rm 02:h4 (on an admin host)"]);
   // A host that others reach is not gone.
   expect(remedies({ peers: [{ id: "02:h4", reachable: true, connections: [] }] })).toEqual([undefined]);
 });
 
 test.each<[string, DoctorMeshFacts, RegExp[]]>([
-  ["an upgrade without a restart", facts({ version: "1.1.0" }), [/^warn version: restart it/]],
+  ["an upgrade without a restart", facts({ version: "1.1.0" }), [/^warn version: restart the router/]],
   [
     "a host that does not answer",
     facts({ probes: [probe("h2", { reachable: false, path: "none" })] }),
@@ -143,8 +143,8 @@ test("whose clock is off is told by the others", () => {
       .filter(({ level }) => level !== "ok")
       .map(({ what }) => what);
   expect(clocks(null, 900, -4_000)).toEqual([]);
-  expect(clocks(-90_000, 10)).toEqual(["the clock of h2 is 1m 30s behind this host's"]);
-  expect(clocks(60_000, 60_500, 0)).toEqual(["this host's clock is 1m 0s behind those of 2 connected hosts"]);
+  expect(clocks(-90_000, 10)).toEqual(["the clock on h2 is 1m 30s behind this host's"]);
+  expect(clocks(60_000, 60_500, 0)).toEqual(["this host's clock is 1m 0s behind the clocks on 2 connected hosts"]);
 });
 
 test("another host that has failed to apply the restrictions is a warning", () => {

@@ -62,7 +62,7 @@ export function meshFindings(facts: DoctorMeshFacts): readonly Finding[] {
       unchecked(
         "path",
         "the mesh was not checked, because this host is not a member",
-        "join, and run weave doctor again",
+        "join the mesh, then run weave doctor again",
       ),
     ];
   return [
@@ -83,16 +83,16 @@ export function meshFindings(facts: DoctorMeshFacts): readonly Finding[] {
       : [
           unchecked(
             "path",
-            "the paths to other hosts were not checked, because the bridge does not work",
-            "repair it, and run weave doctor again",
+            "the paths to other hosts were not checked, because the bridge is not working",
+            "fix the bridge, then run weave doctor again",
           ),
         ]),
     ...(facts.unprobed > 0
       ? [
           unchecked(
             "path",
-            `the paths to ${plural(facts.unprobed, "host")} were not probed, because there are too many hosts or the router did not answer`,
-            "weave trace HOST probes any host",
+            `the paths to ${plural(facts.unprobed, "host")} were not probed, because there are too many hosts or the router did not respond`,
+            "run weave trace HOST to probe a specific host",
           ),
         ]
       : []),
@@ -108,16 +108,16 @@ function singleHosts({ hosts, status }: DoctorMeshFacts): readonly Finding[] {
   const notChecked = (reason: string) =>
     unchecked(
       "single-host",
-      `the dependence on single hosts was not checked in full, because ${reason}`,
+      `single points of failure were not fully checked, because ${reason}`,
       "run weave doctor again",
     );
   if (hosts === undefined) return [notChecked("the router did not list the hosts in time")];
   const texts = dependenceTexts(hosts);
   const silent = hosts.filter(({ connected, ready }) => connected && ready === null);
-  const unknown = silent.length === 0 ? [] : [notChecked(`${plural(silent.length, "host")} did not answer`)];
+  const unknown = silent.length === 0 ? [] : [notChecked(`${plural(silent.length, "host")} did not respond`)];
   if (texts.length + unknown.length === 0)
-    return [okFinding("single-host", "no two hosts depend on a single other host")];
-  const next = `forward TCP and UDP port ${status.router.port} to one host of each pair, or add a second host that both can reach`;
+    return [okFinding("single-host", "no pair of hosts depends on a single host to reach each other")];
+  const next = `forward TCP and UDP port ${status.router.port} to one host in each pair, or add a second host that both can reach`;
   return [...texts.map((text) => ({ ...okFinding("single-host", text), next })), ...unknown];
 }
 
@@ -127,14 +127,14 @@ function singleHosts({ hosts, status }: DoctorMeshFacts): readonly Finding[] {
  */
 function failedEnforcement({ enforcement, status }: DoctorMeshFacts): readonly Finding[] {
   if (enforcement === undefined)
-    return [unchecked("enforcement", "the other hosts were not asked what they enforce", "run weave status")];
+    return [unchecked("enforcement", "enforcement on other hosts was not checked", "run weave status")];
   return enforcement.hosts
     .filter(({ id, cause }) => cause === "failure" && id !== status.router.id)
     .map(({ name }) =>
       warn(
         "enforcement",
-        `${name} has failed to apply the mesh's policies or other restrictions`,
-        "its containers may be unprotected, or cut off",
+        `${name} failed to apply the mesh's policies or other restrictions`,
+        "its containers may be unprotected or cut off",
         `run weave doctor on ${name}`,
       ),
     );
@@ -151,12 +151,12 @@ function hasBridge({ ready }: DoctorMeshFacts): boolean {
 }
 
 function versions({ status: { router }, version }: DoctorMeshFacts): Finding {
-  if (router.version === version) return okFinding("version", `command and router have version ${version}`);
+  if (router.version === version) return okFinding("version", `the CLI and the router are both version ${version}`);
   return warn(
     "version",
-    `the command has version ${version}, the running router ${router.version}`,
-    "the router still runs the old version",
-    "restart it: weave restart",
+    `the CLI is version ${version}, but the router is version ${router.version}`,
+    "the router is still running the old version",
+    "restart the router: weave restart",
   );
 }
 
@@ -166,25 +166,28 @@ function floodFilter({ datapath: { floodFilter: filter } }: StatusView): readonl
   const how = xdpInterfaces.length > 0 ? `XDP on ${xdpInterfaces.join(", ")} and in nftables` : "nftables";
   const findings = [
     problem === null
-      ? okFinding("flood-filter", `the flood filter runs in ${how}, and has dropped ${plural(dropped, "packet")}`)
+      ? okFinding("flood-filter", `the flood filter is running in ${how} and has dropped ${plural(dropped, "packet")}`)
       : warn(
           "flood-filter",
-          `the flood filter does not run as configured (${mode}): ${problem}`,
-          "a flood to weave's ports costs more processor time",
-          `remove the cause, or weave set --flood-filter ${mode === "xdp" ? "nftables" : "off"}`,
+          `the flood filter is not running as configured (${mode}): ${problem}`,
+          "a flood on weave's ports would use more CPU time",
+          `fix the cause, or run weave set --flood-filter ${mode === "xdp" ? "nftables" : "off"}`,
         ),
   ];
   if (flooded.length === 0) return findings;
-  const matters = "the filter drops most of their packets; new hosts may need longer to join";
-  const next = "find the senders with tcpdump, and block them in a firewall in front of this host";
-  return [...findings, warn("flood-filter", `strangers flood weave's ports at ${flooded.join(", ")}`, matters, next)];
+  const matters = "the filter drops most of these packets, but new hosts may take longer to join";
+  const next = "find the senders with tcpdump and block them in a firewall in front of this host";
+  return [
+    ...findings,
+    warn("flood-filter", `unknown senders are flooding weave's ports at ${flooded.join(", ")}`, matters, next),
+  ];
 }
 
-const identityNext = `on the copy, run ${newIdentityRemedy}. The original recovers within a minute; then start the containers that it refused meanwhile (docker ps --all)`;
+const identityNext = `on the copy, run ${newIdentityRemedy}. The original host recovers within a minute. After that, start any containers that it refused to attach in the meantime (docker ps --all)`;
 
 function identity({ router }: StatusView): readonly Finding[] {
   if (router.fenced === null) return [okFinding("identity", "no other host has this host's identity")];
-  const matters = "other hosts reach only one of the two, and neither can start containers on the mesh";
+  const matters = "other hosts can reach only one of the two, and neither can start containers on the mesh";
   return [fail("identity", `another host has this host's identity: ${router.fenced}`, matters, identityNext)];
 }
 
@@ -195,35 +198,39 @@ const checks: Readonly<Record<string, readonly [code: DiagnosisCode, why: string
   datapath: [
     "datapath",
     "containers cannot reach other hosts",
-    "weave stop, then weave launch; datapath.log in the folder of the router's log has the reason",
+    "run weave stop, then weave launch. For the reason, see datapath.log in the router's log directory",
   ],
   bridge: [
     "bridge",
-    "containers of this host cannot reach anything on the mesh",
-    "restart the router, which creates the bridge again: weave restart",
+    "containers on this host cannot reach anything on the mesh",
+    "restart the router to recreate the bridge: weave restart",
   ],
-  addresses: ["addresses", "no container can be attached", "weave status ipam shows which hosts it waits for"],
+  addresses: [
+    "addresses",
+    "no container can be attached",
+    "run weave status ipam to see which hosts the router is waiting for",
+  ],
   peers: [
     "peers",
     "containers cannot reach other hosts",
-    "see the findings udp and path, and run weave doctor on another host",
+    "see the udp and path findings, and run weave doctor on another host",
   ],
-  protection: ["protection", unprotected, "remove the cause; the router tries again within 20 seconds"],
-  policy: ["policy", unprotected, "remove the cause; the router tries again by itself"],
+  protection: ["protection", unprotected, "fix the cause; the router retries within 20 seconds"],
+  policy: ["policy", unprotected, "fix the cause; the router retries automatically"],
   level: [
     "feature-level",
-    "this host cannot enforce those records, and must block all traffic that they could affect",
-    "upgrade weave on this host; weave host ls shows the level of each host",
+    "this host cannot enforce those records, so it must block all traffic that they could affect",
+    "upgrade weave on this host; weave host ls shows each host's feature level",
   ],
   names: [
     "dns",
-    "containers do not find the mesh's names",
-    "see the warnings of weave status, and check that docker ps answers",
+    "containers cannot resolve mesh DNS names",
+    "see the warnings in weave status, and check that docker ps responds",
   ],
   starts: [
     "docker-starts",
     "containers with a restart policy are not running",
-    "wait until Docker has started, and see the warnings of weave status",
+    "wait for Docker to finish starting, and see the warnings in weave status",
   ],
 };
 
@@ -237,7 +244,7 @@ function readiness({ ready, status }: DoctorMeshFacts): readonly Finding[] {
       )
     )
       return [];
-    const [code, why, next] = checks[name] ?? (["router", "packets may not pass", "weave status"] as const);
+    const [code, why, next] = checks[name] ?? (["router", "traffic may be disrupted", "weave status"] as const);
     // The finding about the identity already covers this.
     if (code === "addresses" && status.router.fenced !== null) return [];
     return [holds ? okFinding(code, detail) : fail(code, detail, why, next)];
@@ -254,41 +261,44 @@ function connectionFinding(connection: ConnectionView, status: StatusView): Find
       "connection",
       what,
       "the other host cannot join; this host is not affected",
-      "run weave doctor on the other host. This warning ends when it connects, or two minutes after its last attempt",
+      "run weave doctor on the other host. This warning clears when that host connects, or two minutes after its last attempt",
     );
   if (failedInTunnel(connection))
     return (state === "failed" ? fail : warn)(
       "connection",
       what,
-      "traffic to the host needs a relay, or fails",
+      "traffic to that host has to use a relay, or may not get through at all",
       failedAtTlsAddress(connection)
-        ? "check the proxy, and nginx or HAProxy on the other host, against docs/guides/https.md"
-        : `check that the other router runs and that the firewalls allow TCP ${status.router.port}. If this network permits only HTTPS, see docs/guides/https.md`,
+        ? "check the proxy settings and the other host's nginx or HAProxy configuration against docs/guides/https.md"
+        : `check that the other router is running and that firewalls allow TCP ${status.router.port}. If this network allows only HTTPS, see docs/guides/https.md`,
     );
   if (state === "failed")
     return fail(
       "connection",
       what,
-      "the router cannot solve this by itself",
-      "remove the cause that is named above; see also docs/guides/troubleshooting.md",
+      "the router cannot recover from this automatically",
+      "fix the cause shown above; see also docs/guides/troubleshooting.md",
     );
   if (areBehindNats(connection, status))
-    return okFinding("connection", `${name} and this host are both behind NATs; other hosts connect them`);
+    return okFinding(
+      "connection",
+      `${name} and this host are both behind NAT, so they are connected through other hosts`,
+    );
   const isStale = status.peers.some(({ id, stale }) => stale && id === connection.id);
   if (isReachable(connection, status) && !isStale)
     return warn(
       "connection",
       what,
       hasDatagramLink(connection, status)
-        ? "the routers are connected by datagrams, so they depend on UDP"
-        : "the host runs, but this host reaches it only through other hosts",
+        ? "the routers are connected over UDP instead, so they lose this connection if UDP is blocked"
+        : "the host is running, but is reachable only through other hosts",
       `allow TCP ${status.router.port} between the two hosts`,
     );
   return warn(
     "connection",
     what,
-    "traffic to the host needs a relay, or fails",
-    `check that its router runs (weave status there) and that firewalls allow TCP ${status.router.port}. If it has a new address: weave connect ADDRESS. If the host is gone for good: ${removalOf(connection, status)}`,
+    "traffic to that host has to use a relay, or may not get through at all",
+    `check that the router is running on that host (run weave status there) and that firewalls allow TCP ${status.router.port}. If the host has a new address, run weave connect ADDRESS. If it is permanently offline, run ${removalOf(connection, status)}`,
   );
 }
 
@@ -297,9 +307,9 @@ function crashes({ datapath, router }: StatusView): readonly Finding[] {
   return [
     warn(
       "datapath",
-      `the datapath process was started ${datapath.starts} times in the router's ${Math.round(router.uptimeMs / 60_000)} min`,
-      "each start interrupts the traffic between hosts for a moment",
-      "datapath.log in the folder of the router's log has the reason; please file a bug with weave report",
+      `the datapath process was started ${datapath.starts} times in the ${Math.round(router.uptimeMs / 60_000)} min since the router started`,
+      "each restart briefly interrupts traffic between hosts",
+      "see datapath.log in the router's log directory for the reason, and please file a bug with the output of weave report",
     ),
   ];
 }
@@ -311,15 +321,15 @@ function path(
   const { port } = status.router;
   const name = hostLabel(to);
   const direct = candidates.find((candidate) => candidate.path === "sleeve");
-  const open = `allow UDP ${port} in the firewalls of both hosts (weave doctor on ${name} finds its rule), and in the routers and NATs between them`;
+  const open = `allow UDP ${port} in the firewalls on both hosts and on any routers or NAT devices between them (run weave doctor on ${name} to find a blocking rule there)`;
   if (!reachable) {
-    const next = `check that the router on ${name} runs (weave status there). If it does, ${open}`;
+    const next = `check that the router on ${name} is running (run weave status there). If it is, ${open}`;
     return fail("path", sentence, `containers on this host and on ${name} cannot reach each other`, next);
   }
   if ((direct?.blocked || pathKind === "relay") && needsTunnel(to.id, status))
     return okFinding(
       "path",
-      `${name} answers probes through a proxy or tls:// (rtt ${roundTrip(rttMicros)}); UDP ${port} would be faster`,
+      `${name} responds to probes through a proxy or tls:// (rtt ${roundTrip(rttMicros)}); UDP ${port} would be faster`,
     );
   if (direct?.blocked) {
     const where = {
@@ -330,18 +340,18 @@ function path(
     const instead =
       pathKind === "fast"
         ? "the fast path still works, but broadcasts need a relay"
-        : `containers' packets are ${pathKind === "relay" ? `relayed by ${via}` : "carried by the control connection (TCP)"}, much slower`;
-    return warn("udp", `UDP ${port} does not arrive ${where}`, instead, open);
+        : `container traffic is ${pathKind === "relay" ? `relayed by ${via}` : "sent over the control connection (TCP)"}, which is much slower`;
+    return warn("udp", `UDP ${port} is blocked ${where}`, instead, open);
   }
   if (pathKind === "relay")
     return warn(
       "path",
       `packets to ${name} are relayed by ${via}${direct ? `: ${direct.why}` : ""}`,
-      "traffic is slower and loads the relay",
-      `weave trace ${hostArgument(to, status.peers)} shows all paths with their reasons`,
+      "relayed traffic is slower and adds load on the relay",
+      `run weave trace ${hostArgument(to, status.peers)} to see each path and why it is or is not used`,
     );
   const fast = candidates.find((candidate) => candidate.path === "fast");
   const slower = pathKind === "sleeve" && fast !== undefined ? `; no fast path: ${fast.why}` : "";
   const carried = fast?.carrier === undefined ? "" : `; ${fast.why}`;
-  return okFinding("path", `${name} answers probes (${pathKind}, rtt ${roundTrip(rttMicros)})${slower}${carried}`);
+  return okFinding("path", `${name} responds to probes (${pathKind}, rtt ${roundTrip(rttMicros)})${slower}${carried}`);
 }

@@ -48,18 +48,18 @@ export async function nat64Findings(
     return [
       okFinding(
         "nat64",
-        `this host has only IPv6, and ${nat64Prefix ? `the NAT64 prefix ${nat64Prefix}` : "no NAT64"}`,
+        `this host is IPv6-only and ${nat64Prefix ? `uses the NAT64 prefix ${nat64Prefix}` : "has no NAT64"}`,
       ),
     ];
-  const what = `this host has only IPv6, and cannot reach ${addresses.join(", ")}`;
-  const why = "it cannot connect to hosts that have only these addresses";
-  const byIpv6 = "give a member an IPv6 address, and name it here with weave connect ADDRESS";
+  const what = `this host is IPv6-only and cannot reach ${addresses.join(", ")}`;
+  const why = "this host cannot connect to hosts that have only these addresses";
+  const byIpv6 = "give another host in the mesh an IPv6 address, then run weave connect ADDRESS here";
   // A NAT64 does not help if all addresses are private.
   if (addresses.every((address) => synthesized(wellKnownPrefix, address) === address)) {
-    const byNat64 = "name a member's public address with weave connect ADDRESS";
-    return [fail("nat64", `${what}, which no NAT64 translates`, why, nat64Prefix ? byNat64 : byIpv6)];
+    const byNat64 = "run weave connect ADDRESS with the public address of a host in the mesh";
+    return [fail("nat64", `${what}, which NAT64 cannot translate`, why, nat64Prefix ? byNat64 : byIpv6)];
   }
   const hostsLine = `64:ff9b::192.0.0.170 ${discoveryName}`;
-  const next = `if the network has a NAT64, use its DNS64 name server, or add the line "${hostsLine}" to /etc/hosts, with the network's prefix in place of 64:ff9b::. Otherwise ${byIpv6}`;
-  return [fail("nat64", `${what}, because its name server announces no NAT64 prefix`, why, next)];
+  const next = `if the network has NAT64, use its DNS64 server, or add the line "${hostsLine}" to /etc/hosts, with the network's prefix in place of 64:ff9b::. Otherwise, ${byIpv6}`;
+  return [fail("nat64", `${what}, because its DNS server does not advertise a NAT64 prefix`, why, next)];
 }

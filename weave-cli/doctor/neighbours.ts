@@ -48,13 +48,13 @@ async function managerFindings({
   const interfaces = await outputOf(list);
   if (interfaces === "") {
     const what = `${unit} was not checked, because it did not list its interfaces`;
-    return [unchecked("neighbour", what, `see that ${list} shows weave's interfaces as unmanaged`)];
+    return [unchecked("neighbour", what, `check that ${list} shows weave's interfaces as unmanaged`)];
   }
   const taken = Array.from(interfaces.matchAll(managed), ([, name = ""]) => name).find(
     (name) => isOverlayDevice(name) || name.startsWith(namePrefix),
   );
   if (taken === undefined) return [];
-  const why = "it takes interfaces off their bridge and removes their addresses, which cuts containers off";
+  const why = "it detaches interfaces from their bridge and removes their addresses, which disconnects containers";
   const next = `printf '${lines.join("\\n")}\\n' >${file} && systemctl restart ${unit}; weave stop; weave launch`;
   return [fail("neighbour", `${unit} manages weave's interface ${taken}`, why, next)];
 }
@@ -73,8 +73,8 @@ async function flushFindings(): Promise<readonly Finding[]> {
     warn(
       "neighbour",
       "nftables.service deletes weave's rules when it starts, reloads or stops",
-      "no packet of a container then passes for up to 2 seconds, or until the next launch if no router runs",
-      `in ${places.join(" and ")}, replace "flush ruleset" with "add table inet filter; delete table inet filter", and the same for your other tables`,
+      "container traffic then stops for up to 2 seconds, or until the next launch if the router is not running",
+      `in ${places.join(" and ")}, replace "flush ruleset" with "add table inet filter; delete table inet filter", and do the same for your other tables`,
     ),
   ];
 }

@@ -45,16 +45,16 @@ export function pathFindings(facts: UnderlayPathsFacts): readonly Finding[] {
   const notDialable = underlayPaths.filter(({ cannotDialUs }) => cannotDialUs);
   const well = [
     ...(known > 0
-      ? [okFinding("path-mtu", `packets of ${facts.packetBytes} bytes get to ${hosts(known)} and back`)]
+      ? [okFinding("path-mtu", `packets of ${facts.packetBytes} bytes can be exchanged with ${hosts(known)}`)]
       : []),
-    ...(open > 0 ? [okFinding("tcp", `${hosts(open)} can be dialled`)] : []),
+    ...(open > 0 ? [okFinding("tcp", `this host can open TCP connections to ${hosts(open)}`)] : []),
     ...ofThose(notDialable, (names) =>
       okFinding(
         "tcp",
-        `${names} could not dial this host when it last tried; weave doctor there shows the current state`,
+        `${names} could not connect to this host on the last attempt; run weave doctor there to check again`,
       ),
     ),
-    okFinding("rp-filter", "the kernel's reverse path filter drops no packets from other hosts"),
+    okFinding("rp-filter", "the kernel's reverse path filter does not drop packets from other hosts"),
   ];
   return [
     ...well.filter(({ code }) => found.every((finding) => finding.code !== code)),
@@ -74,13 +74,13 @@ function unmeasured(underlayPaths: readonly PathFacts[]): readonly Finding[] {
       (names) =>
         unchecked(
           code,
-          `${subject} to ${names} was not measured, because no ping was answered`,
-          "install ping, and allow ICMP echo between the hosts",
+          `${subject} to ${names} was not measured, because there was no reply to ping`,
+          "install ping and allow ICMP echo between the hosts",
         ),
     );
   return [
-    ...about("path-mtu", "the MTU of the path", ({ mtu }) => mtu === undefined),
-    ...about("loss", "the loss on the path", ({ lost }) => lost === undefined),
+    ...about("path-mtu", "the path MTU", ({ mtu }) => mtu === undefined),
+    ...about("loss", "packet loss", ({ lost }) => lost === undefined),
   ];
 }
 
@@ -92,9 +92,9 @@ function sizes({ underlayPaths, packetBytes, tunnelBytes }: UnderlayPathsFacts):
     (names) =>
       warn(
         "path-mtu",
-        `packets of more than ${least} bytes are lost between this host and ${names}, though the interface sends ${packetBytes}`,
-        "weave must fragment containers' packets, which costs speed; other programs' connections between the hosts may hang",
-        `find the tunnel or switch on the way with the smaller MTU; or weave set --mtu ${least - tunnelBytes} on all hosts, then restart all containers`,
+        `packets larger than ${least} bytes are lost between this host and ${names}, although the interface can send ${packetBytes}`,
+        "weave has to fragment container traffic, which reduces throughput, and other programs' connections between the hosts may hang",
+        `find the tunnel or switch along the path that has the smaller MTU, or run weave set --mtu ${least - tunnelBytes} on all hosts and restart all containers`,
       ),
   );
 }
@@ -109,17 +109,17 @@ function connections({ underlayPaths, port }: UnderlayPathsFacts): readonly Find
     ...ofThose(missing, (names) =>
       warn(
         "tcp",
-        `nothing answers at TCP port ${port} of ${names}`,
-        "this host's router dials that address to connect to the mesh",
-        `see that the host is up and its address right, and open TCP ${port} on the way there`,
+        `no response on TCP port ${port} from ${names}`,
+        "this host's router uses that address to connect to the mesh",
+        `check that the host is up and its address is correct, and allow TCP ${port} in any firewalls along the path`,
       ),
     ),
     ...ofThose(blocked, (names) =>
       warn(
         "tcp",
-        `${names} cannot be dialled from here any more (TCP port ${port}), although a control connection is established`,
+        `${names} can no longer be reached from this host (TCP port ${port}), although a control connection is established`,
         "if that control connection breaks, this host cannot reconnect; only the other host can",
-        `open TCP ${port} there: that host's firewall (weave doctor there names the rule), or one on the way`,
+        `allow TCP ${port} in that host's firewall (run weave doctor there to find the rule) and in any firewalls along the path`,
       ),
     ),
   ];
@@ -134,9 +134,9 @@ function reversePaths(underlayPaths: readonly PathFacts[]): readonly Finding[] {
   return ofThose(dropped, (names) =>
     fail(
       "rp-filter",
-      `the kernel drops what comes from ${names} on ${devices.join(", ")}, since answers would leave by another interface (rp_filter is 1, strict)`,
-      "no packet from that host arrives here, and no firewall rule shows the drop",
-      `sysctl -w ${settings}, and the same in /etc/sysctl.d to keep it; or add a route to that host through the same interface`,
+      `the kernel drops packets from ${names} on ${devices.join(", ")}, because replies would leave through a different interface (rp_filter is 1, strict)`,
+      "no packets from that host get through, and the drops do not show up in any firewall rule",
+      `sysctl -w ${settings} (add the setting to /etc/sysctl.d to make it persistent), or add a route to that host through the same interface`,
     ),
   );
 }
@@ -147,9 +147,9 @@ function losses(underlayPaths: readonly PathFacts[]): readonly Finding[] {
   return ofThose(lossy, (names) =>
     warn(
       "loss",
-      `up to ${most} % of the round trips between this host and ${names} lose a packet`,
-      "even a small packet loss slows TCP connections down severely",
-      "look at the underlay between them: cables, Wi-Fi, an interface at its limit (ip -s link)",
+      `round-trip packet loss between this host and ${names} is as high as ${most}%`,
+      "even a small amount of packet loss severely slows down TCP connections",
+      "check the network between the hosts for faulty cables, weak Wi-Fi or a saturated interface (ip -s link)",
     ),
   );
 }

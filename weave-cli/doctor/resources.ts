@@ -21,7 +21,7 @@ export function resourceFindings(facts: ResourceFacts): readonly Finding[] {
 function memory({ memoryAvailableBytes, running }: ResourceFacts): Finding {
   if (memoryAvailableBytes === undefined)
     return unchecked("memory", "memory was not checked, because /proc/meminfo cannot be read", "mount /proc");
-  const what = `${Math.round(memoryAvailableBytes / mebibyte)} MB of memory are available`;
+  const what = `${Math.round(memoryAvailableBytes / mebibyte)} MB of memory is available`;
   const matters = "weave needs about 100 MB; without free memory the kernel may kill the router";
   if (memoryAvailableBytes < memoryOut) return fail("memory", what, matters, "free some memory, or use a larger host");
   if (memoryAvailableBytes < memoryLow && !running)
@@ -31,9 +31,10 @@ function memory({ memoryAvailableBytes, running }: ResourceFacts): Finding {
 
 function connectionTable({ connections: { tracked, max } }: ResourceFacts): readonly Finding[] {
   if (max === 0) return [];
-  const what = `the kernel tracks ${tracked} of at most ${max} connections`;
+  const what = `the connection tracking table is using ${tracked} of ${max} entries`;
   if (tracked < 0.75 * max) return [okFinding("conntrack", what)];
-  const next = `sysctl -w net.netfilter.nf_conntrack_max=${2 * max}, and the same in /etc/sysctl.d`;
-  const matters = "a full table drops new connections, and weave limits those of confined hosts once it is 75% full";
+  const next = `sysctl -w net.netfilter.nf_conntrack_max=${2 * max} (add the setting to /etc/sysctl.d to make it persistent)`;
+  const matters =
+    "the kernel drops new connections when the table is full, and weave limits connections from confined hosts once it is 75% full";
   return [(tracked < 0.99 * max ? warn : fail)("conntrack", what, matters, next)];
 }

@@ -46,10 +46,9 @@ export async function routingFindings(range: Cidr): Promise<readonly Finding[]> 
     const rule = await culprit(sample, route, foreign);
     if (rule !== undefined) return [taken(sample, route, rule, own)];
   }
-  if (samples.length <= samplesMax)
-    return [okFinding("routing", "no other program's routing rule takes the mesh's packets")];
+  if (samples.length <= samplesMax) return [okFinding("routing", "no third-party routing rule diverts mesh traffic")];
   const what = `the routes to ${samples.length - samplesMax} of ${samples.length} destinations were not checked, because there are too many`;
-  return [unchecked("routing", what, "ip route get ADDRESS shows the route to any address")];
+  return [unchecked("routing", what, "run ip route get ADDRESS to check the route to a specific address")];
 }
 
 /**
@@ -126,8 +125,8 @@ function taken(sample: Sample, route: Route | undefined, rule: RoutingRule, own:
   const target = own.find(({ priority }) => priority > rule.priority)?.priority ?? mainPriority;
   return fail(
     "routing",
-    `packets for ${to} belong to the mesh, but routing rule ${rule.priority} of another program ${fate}`,
-    "this host and its DNS server do not reach containers, or the mesh's routes do not work",
-    `ip rule add priority ${rule.priority - 1} ${selector} goto ${target} (repeat it whenever that program starts)`,
+    `packets for ${to} belong to the mesh, but routing rule ${rule.priority}, added by another program, ${fate}`,
+    "this host and its DNS server cannot reach containers, or mesh routes do not work",
+    `ip rule add priority ${rule.priority - 1} ${selector} goto ${target} (run this again whenever that program starts)`,
   );
 }

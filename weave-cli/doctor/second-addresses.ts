@@ -28,8 +28,8 @@ const RowSchema = v.object({
 const outside = "192.0.2.1";
 /** On a network with IPv6, `hostname -i` may print an address of each family. */
 const ownAddress = '$(hostname -i | grep -oE "([0-9]+[.]){3}[0-9]+" | head -n1)';
-const configure = `let servers listen on 0.0.0.0, and make programs announce the address of the host name, for example: --cluster.advertise-address=${ownAddress}:9094`;
-const missesServers = "and their published ports miss a server that listens only on the host name";
+const configure = `configure servers to listen on 0.0.0.0 and to advertise the address that their hostname resolves to, for example: --cluster.advertise-address=${ownAddress}:9094`;
+const missesServers = "and their published ports cannot reach a server that listens only on the hostname's address";
 const hint = (what: string, next: string): Finding => ({ ...okFinding("second-address", what), next });
 
 /** For each state of a container, the finding for the containers with these names, given one row of each. */
@@ -46,25 +46,25 @@ const findings = {
     ),
   "on a bridge": (names: string, rows: readonly Row[]) =>
     hint(
-      `containers that are also on one of Docker's bridges use its address for their default route and published ports: ${names}`,
-      `ports and the internet work without the bridge, so disconnect it, and restart the container for its servers to bind the new address: ${rows.map(commandToLeaveBridges).join("; ")}`,
+      `containers that are also on a Docker bridge network use their bridge address for their default route and published ports: ${names}`,
+      `published ports and internet access work without the bridge. Disconnect it, then restart the container so that its servers bind to the new address: ${rows.map(commandToLeaveBridges).join("; ")}`,
     ),
   "not hidden": (names: string) =>
     hint(
       `the router has not hidden the second address of these containers: ${names}`,
-      `weave status shows the reason; meanwhile ${configure}`,
+      `to see the reason, run weave status. In the meantime, ${configure}`,
     ),
   "hidden late": (names: string) =>
     hint(
-      `Docker is older than 28.1, so these containers saw a second address for a moment after their start: ${names}`,
+      `Docker is older than 28.1, so these containers briefly saw a second address after starting: ${names}`,
       `upgrade Docker, or ${configure}`,
     ),
   "rules lost": (names: string) =>
     fail(
       "second-address",
-      `a program has deleted the table ${egressNatTable} inside these containers: ${names}`,
-      "without its NAT they reach no address outside the mesh, and their published ports do not answer",
-      "restart them. If a sidecar flushes their nftables rules, give them --cap-add NET_ADMIN too, so that they need no NAT",
+      `a program deleted the ${egressNatTable} table inside these containers: ${names}`,
+      "without the NAT rules in that table, they cannot reach addresses outside the mesh, and their published ports do not respond",
+      "restart these containers. If a sidecar flushes their nftables rules, also give them --cap-add NET_ADMIN so that they do not need NAT",
     ),
 };
 

@@ -20,13 +20,13 @@ export async function serviceClientFindings(report: ReportView): Promise<readonl
     return [
       fail(
         "service-addresses",
-        `a program has removed the rules of the table ${servicesTableId.name} inside these containers: ${[...names.lost].toSorted().join(", ")}`,
+        `a program removed the rules from the ${servicesTableId.name} table inside these containers: ${[...names.lost].toSorted().join(", ")}`,
         "their connections to services fail",
-        "stop that program from flushing nftables. A container gets its rules back when it next resolves a service's name, or restarts",
+        "stop that program from flushing nftables. A container's rules are restored the next time it resolves a service name or restarts",
       ),
     ];
   const count = names["in-force"].size;
   return count === 0
     ? []
-    : [okFinding("service-addresses", `the rules for services are in ${plural(count, "container")}`)];
+    : [okFinding("service-addresses", `service rules are installed in ${plural(count, "container")}`)];
 }

@@ -29,45 +29,53 @@ const mebibyte = 1 << 20;
 const bytesLow = 256 * mebibyte;
 const bytesLeast = 16 * mebibyte;
 const filesLeast = 16;
-const whenFull = "on a full disk logs are lost, and the router refuses new containers when its reserve is used up";
+const whenFull =
+  "when the disk is full, logs are lost, and the router refuses to attach new containers once its reserved space runs out";
 const matters =
-  "the router stores this host's identity and addresses there, and must write each change before it answers a request";
+  "the router stores this host's identity and addresses there, and must save each change before it responds to a request";
 
 export function stateFindings(facts: StateFacts): readonly Finding[] {
   const { path, exists, writable } = facts;
   if (!facts.isRoot)
     return [
-      unchecked("state-files", `${path} was not checked, because that needs root`, "sudo weave doctor"),
+      unchecked("state-files", `${path} was not checked, because that requires root`, "sudo weave doctor"),
       disk(facts),
     ];
   if (writable)
     return [
-      okFinding("state-directory", exists ? `${path} is writable` : `${path} can be made`),
+      okFinding("state-directory", exists ? `${path} is writable` : `${path} can be created`),
       disk(facts),
       ...files(facts),
       ...identityFile(facts),
     ];
-  const what = `${path} cannot be written${exists ? "" : ", nor made"}`;
-  return [fail("state-directory", what, matters, "mount it writable, or weave launch --state-dir elsewhere")];
+  const what = `${path} ${exists ? "is not writable" : "cannot be created"}`;
+  return [
+    fail(
+      "state-directory",
+      what,
+      matters,
+      "mount it read-write, or choose another directory with weave launch --state-dir DIRECTORY",
+    ),
+  ];
 }
 
 function disk({ path, freeBytes, freeFiles }: StateFacts): Finding {
   if (freeBytes === undefined)
     return unchecked(
       "disk",
-      `the disk of ${path} was not checked, because it does not report its free space`,
+      `the disk containing ${path} was not checked, because it does not report its free space`,
       `df ${path}`,
     );
   const left = `${Math.floor(freeBytes / mebibyte)} MB`;
   if (freeBytes < bytesLeast || freeFiles < filesLeast)
     return fail(
       "disk",
-      `the disk of ${path} is full: ${freeBytes < bytesLeast ? left : `room for ${freeFiles} files`} left`,
+      `the disk containing ${path} is full: ${freeBytes < bytesLeast ? left : `room for ${freeFiles} files`} left`,
       whenFull,
-      `free some space there (df ${path}); the router recovers by itself`,
+      `free some space there (df ${path}); the router recovers automatically`,
     );
-  if (freeBytes >= bytesLow) return okFinding("disk", `the disk of ${path} has room`);
-  return warn("disk", `the disk of ${path} has ${left} left`, whenFull, "free some space");
+  if (freeBytes >= bytesLow) return okFinding("disk", `the disk containing ${path} has enough free space`);
+  return warn("disk", `the disk containing ${path} has ${left} left`, whenFull, "free some space");
 }
 
 function files({ path, exists, refusals }: StateFacts): readonly Finding[] {
@@ -77,13 +85,13 @@ function files({ path, exists, refusals }: StateFacts): readonly Finding[] {
 
 function refused(path: string, { code, message, file }: StateRefusal): Finding {
   const noLaunch =
-    "the router cannot start with this state directory; a router that already runs is not affected until it stops";
+    "the router cannot start with this state directory; a router that is already running is not affected until it stops";
   if (code === "IDENTITY_MACHINE_CHANGED")
     return fail(
       "identity",
-      `${path} was made on another machine`,
-      "two running hosts with one identity disturb each other, so a launch must know whether this one is the copy",
-      `if the other machine still runs: ${newIdentityRemedy}. If it is gone, or this is it with new hardware: weave launch --identity keep`,
+      `${path} was created on another machine`,
+      "two running hosts with the same identity conflict with each other, so weave launch needs to know whether this host is a copy",
+      `if the other machine is still in use, run ${newIdentityRemedy}. If it no longer exists, or this is the same machine with new hardware, run weave launch --identity keep`,
     );
   if (code === "UNCHECKED")
     return warn("state-files", `${path} was not checked: ${message}`, "it may be damaged", "run weave doctor again");
@@ -93,20 +101,20 @@ function refused(path: string, { code, message, file }: StateRefusal): Finding {
     "state-files",
     `${file ?? path} is damaged or missing`,
     noLaunch,
-    `restore a backup. Without one: weave stop; mv ${path} ${path}.damaged; join the mesh again as a new host. Then remove its old name with weave host rm`,
+    `restore a backup. If you have none, run weave stop and mv ${path} ${path}.damaged, then rejoin the mesh as a new host. Finally, remove the old host with weave host rm`,
   );
 }
 
 function identityFile({ path, identityMode: mode }: StateFacts): readonly Finding[] {
   if (mode === undefined) return [];
   const file = `${path}/identity.json`;
-  if ((mode & 0o077) === 0) return [okFinding("identity-file", `${file} is open to its owner only`)];
+  if ((mode & 0o077) === 0) return [okFinding("identity-file", `${file} is accessible only to its owner`)];
   return [
     fail(
       "identity-file",
-      `${file} is open to other users (mode ${(mode & 0o777).toString(8)})`,
+      `${file} is accessible to other users (mode ${(mode & 0o777).toString(8)})`,
       "anyone who reads the secret key in that file can impersonate this host",
-      `chmod 600 ${file}, and if other users may have read it: eject this host, weave reset, and join again`,
+      `run chmod 600 ${file}. If other users may have read the file, remove this host from the mesh, run weave reset, and join again`,
     ),
   ];
 }

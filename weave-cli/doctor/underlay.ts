@@ -44,9 +44,9 @@ function routerFinding({ orphanedDatapath }: UnderlayFacts): readonly Finding[] 
   return [
     fail(
       "router",
-      `the router ended, and its datapath process (${orphanedDatapath}) still runs`,
-      "no container can be attached, and this host does not connect to new hosts. Nothing restarts the datapath process if it hangs or ends",
-      "weave launch, or systemctl start weave; weave logs says why it ended. Do not end the datapath process",
+      `the router has exited, but its datapath process (${orphanedDatapath}) is still running`,
+      "no container can be attached, and this host cannot connect to new hosts. Nothing will restart the datapath process if it hangs or exits",
+      "run weave launch or systemctl start weave, and check weave logs to see why the router exited. Do not kill the datapath process",
     ),
   ];
 }
@@ -57,21 +57,21 @@ function portFindings(facts: UnderlayFacts): readonly Finding[] {
     return [
       unchecked(
         "control-port",
-        `port ${port} was not checked, because ss has failed`,
-        "install iproute2, and try ss -ltunp",
+        `port ${port} was not checked, because ss failed`,
+        "install iproute2, then try ss -ltunp",
       ),
     ];
   const taken = facts.listeners.filter((listener) => listener.port === port && !isOurs(listener, facts));
   if (taken.length === 0)
-    return [okFinding("control-port", `TCP and UDP ${port} are ${facts.ours.length > 0 ? "weave's" : "free"}`)];
+    return [okFinding("control-port", `TCP and UDP ${port} are ${facts.ours.length > 0 ? "in use by weave" : "free"}`)];
   return taken.map((listener) => {
-    const who = `${listener.program ?? "a process of another namespace"}${listener.pid === undefined ? "" : ` (process ${listener.pid})`}`;
+    const who = `${listener.program ?? "a process in another namespace"}${listener.pid === undefined ? "" : ` (process ${listener.pid})`}`;
     const what = `${listener.protocol.toUpperCase()} ${listener.address}:${listener.port} is in use by ${who}`;
     return fail(
       "control-port",
       what,
-      "the router cannot listen there",
-      "stop that program, or choose another port with weave launch --port PORT, and use it on all hosts",
+      "the router cannot listen on that port",
+      "stop that program, or choose another port with weave launch --port PORT and use it on all hosts",
     );
   });
 }
@@ -89,36 +89,36 @@ function mtuFinding({ devices, overlayMtu, tunnelBytes }: UnderlayFacts): Findin
   if (small.some(({ mtu }) => mtu < underlayMtuMin))
     return fail(
       code,
-      `the underlay has ${shown(small)}`,
-      `the datapath makes no datagram smaller than ${underlayMtuMin} bytes`,
+      `the underlay MTU is too small (${shown(small)})`,
+      `the datapath cannot fragment packets into datagrams smaller than ${underlayMtuMin} bytes`,
       `raise the MTU to ${underlayMtuMin} or more`,
     );
   if (small.length > 0) {
     const fitting = Math.max(underlayMtuMin, minOf(small.map(({ mtu }) => mtu)) - tunnelBytes);
-    const loss = fitting < 1_280 ? ". Containers have no IPv6 with an MTU below 1280" : "";
+    const loss = fitting < 1_280 ? ". Containers cannot use IPv6 with an MTU below 1280" : "";
     // A VPN's small MTU is not a misconfiguration, and its user can rarely raise it.
     if (small.every(({ isTunnel }) => isTunnel))
       return okFinding(
         code,
-        `weave splits the packets that do not fit the VPN (${shown(small)}); weave set --mtu ${fitting} on all hosts would avoid that${loss}`,
+        `weave fragments packets that exceed the VPN's MTU (${shown(small)}); to avoid fragmentation, run weave set --mtu ${fitting} on all hosts${loss}`,
       );
     return warn(
       code,
-      `containers' MTU ${overlayMtu} needs ${needed} bytes on the underlay, which has ${shown(small)}`,
-      "weave fragments and reassembles large frames, so nothing is lost; but each of them takes two datagrams, and the fast path may be unusable",
-      `weave set --mtu ${fitting} on all hosts, then restart all containers; or raise the underlay's MTU${loss}`,
+      `the container MTU of ${overlayMtu} requires an underlay MTU of ${needed}, but the underlay's is smaller (${shown(small)})`,
+      "weave fragments and reassembles large frames, so nothing is lost, but each large frame needs two datagrams, and the fast path may be unusable",
+      `run weave set --mtu ${fitting} on all hosts and restart all containers, or raise the underlay MTU${loss}`,
     );
   }
   if (devices.length === 0)
     return unchecked(
       code,
-      "the underlay's MTU was not checked, because this host has no default route and knows no other host",
+      "the underlay MTU was not checked, because this host has no default route and no known peers",
       "run weave doctor again when a host is connected",
     );
   const spare = minOf(devices.map(({ mtu }) => mtu)) - tunnelBytes;
   const more =
     spare >= overlayMtu + 500 ? `; --mtu ${spare} would allow larger packets, if you set it on all hosts` : "";
-  return okFinding(code, `containers' MTU ${overlayMtu} fits the underlay (${shown(devices)})${more}`);
+  return okFinding(code, `the container MTU of ${overlayMtu} fits the underlay (${shown(devices)})${more}`);
 }
 
 function rangeFinding({ range, rangeUse }: UnderlayFacts): Finding {
@@ -130,16 +130,16 @@ function rangeFinding({ range, rangeUse }: UnderlayFacts): Finding {
     );
   const { conflicts, widerRoutes } = rangeUse;
   if (conflicts.length + widerRoutes.length === 0)
-    return okFinding("range", `this host uses no address of the range ${range} outside the mesh`);
+    return okFinding("range", `the range ${range} does not overlap any other network or address that this host uses`);
   if (conflicts.length === 0)
     return {
       ...okFinding("range", widerRoutesText(range, widerRoutes)),
-      next: `if none has, confirm the range with weave set --ipalloc-range ${range}`,
+      next: `if no such machines exist, confirm the range with weave set --ipalloc-range ${range}`,
     };
   return fail(
     "range",
-    `the containers' range ${range} overlaps ${conflicts.join(", ")}`,
+    `the container range ${range} overlaps ${conflicts.join(", ")}`,
     "containers with these addresses cannot reach the machines in that network, or replies take the wrong route",
-    "move that network or address away; or create the mesh again with a free range, weave launch --ipalloc-range on all hosts",
+    "renumber that network or address, or recreate the mesh with an unused range by running weave launch --ipalloc-range CIDR on all hosts",
   );
 }

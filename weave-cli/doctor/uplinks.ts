@@ -21,19 +21,19 @@ export function uplinkFindings(uplinks: readonly UplinkView[]): readonly Finding
     warn(
       "uplink",
       text,
-      "the backup may be slower or metered. Other programs of this host, and containers' traffic to the internet, still use the dead uplink",
-      "check the modem or the router behind that interface. The mesh returns to it by itself",
+      "the backup may be slower or metered. Other programs on this host and internet traffic from containers still use the failed uplink",
+      "check the modem or home router connected to that interface. The mesh switches back automatically when the uplink recovers",
     ),
   );
   const isUsed = uplinks.some(({ state }) => state === "in-use");
   const names = [...new Set(uplinks.map((uplink) => uplink.interface))].join(", ");
   if (dead.length > 0 || uplinks.length === 0) return dead;
-  if (isUsed) return [okFinding("uplink", `the first uplink is in use (${names})`)];
+  if (isUsed) return [okFinding("uplink", `the primary uplink is in use (${names})`)];
   return [
     warn(
       "uplink",
-      `no member answers through any uplink (${names})`,
-      "either all these uplinks are dead, or the members that this host can dial are off",
+      `no host is responding through any uplink (${names})`,
+      "either all of these uplinks are down, or the hosts that this host can connect to are offline",
       "test each uplink with ping -I INTERFACE ADDRESS, and run weave status on another host",
     ),
   ];
@@ -74,7 +74,8 @@ async function filterFindings(
 ): Promise<readonly Finding[]> {
   if (to === undefined) return [];
   const what = `the backup uplink ${device} cannot take over`;
-  const why = "when the first uplink loses the internet but keeps its link, this host is cut off from the mesh";
+  const why =
+    "if the primary uplink loses internet access while its link stays up, this host will be cut off from the mesh";
   const from = internetSample[family];
   // Look up the route too, because a routing rule for the backup's address can satisfy even a strict filter.
   if (
@@ -82,9 +83,9 @@ async function filterFindings(
     (await hasStrictFilter(device)) &&
     (await lookUpRoute({ to, from, inputDevice: device })) === undefined
   ) {
-    const next = `sysctl -w net/ipv4/conf/${device}/rp_filter=2, and the same in /etc/sysctl.d to keep it`;
+    const next = `sysctl -w net/ipv4/conf/${device}/rp_filter=2 (add the setting to /etc/sysctl.d to make it persistent)`;
     return [
-      warn("rp-filter", `${what}: the kernel drops the answers that arrive there (rp_filter is 1, strict)`, why, next),
+      warn("rp-filter", `${what}: the kernel drops replies that arrive on it (rp_filter is 1, strict)`, why, next),
     ];
   }
   const [{ fate } = {}] = await sendProbes([{ protocol: "udp", origin: { device }, from, to, port }]);
@@ -99,7 +100,7 @@ async function filterFindings(
   return [
     warn(
       "rp-filter",
-      `${what}: ${family} answers that arrive there are ${obstacleText(fate)}`,
+      `${what}: ${family} replies that arrive on it are ${obstacleText(fate)}`,
       why,
       remedyFor(fate, from, opening),
     ),

@@ -79,7 +79,7 @@ export function agoText(ageMs: number): string {
 /** The command that stops the attempts to connect to a host that is permanently gone. */
 export function removalOf(connection: ConnectionView, status: StatusView): string {
   const host = hostArgument(connection, [...status.peers, ...status.ipam.owners, ...status.connections]);
-  return host ? `weave host rm ${host} (on an admin)` : `weave forget ${connection.remote}`;
+  return host ? `weave host rm ${host} (on an admin host)` : `weave forget ${connection.remote}`;
 }
 
 /** Whether the host of this TCP connection attempt already has an established control connection over UDP. */

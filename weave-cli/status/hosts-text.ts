@@ -36,7 +36,7 @@ export function summaryText(summary: Summary): string {
 /** Names the hosts that reach each other only through one other host. That is no warning, because everything works. */
 function dependenceText({ hosts }: Summary): string {
   const texts = dependenceTexts(hosts);
-  return texts.length === 0 ? "" : `${texts.join(".\n")}. weave doctor says how to change that.`;
+  return texts.length === 0 ? "" : `${texts.join(".\n")}. Run weave doctor to see how to add redundancy.`;
 }
 
 function headText({ ready, router, ipam, datapath, enforcement }: Summary): string {
@@ -118,25 +118,26 @@ function hostWarnings({ hosts, router, peers }: Summary): readonly string[] {
   return [
     ...about(
       ({ path }) => path === "unreachable",
-      (names) => `packets do not reach ${names}. Run weave doctor`,
+      (names) => `packets cannot reach ${names}. Run weave doctor`,
     ),
     ...about(
       ({ path, id }) => path === "tcp" && !needsTunnel(id, { peers }),
       (names) =>
-        `UDP is blocked between this host and ${names}, so packets take the slow TCP fallback. Allow UDP port ${router.port}`,
+        `UDP is blocked between this host and ${names}, so traffic is using the slow TCP fallback. Allow UDP port ${router.port}`,
     ),
     ...about(
       ({ path, ephemeral }) => path === "down" && !ephemeral,
       (names) =>
-        `no answer from ${names}; see weave status connections. If a host is gone for good: weave host rm HOST`,
+        `no response from ${names}; see weave status connections. If a host is permanently offline, run weave host rm HOST`,
     ),
     ...about(
       ({ path, connected }) => !connected && path !== "down",
-      (names) => `no connection to the router of ${names}. Packets still pass, but new names and addresses do not`,
+      (names) =>
+        `no connection to the router on ${names}. Traffic still flows, but new names and addresses do not propagate`,
     ),
     ...about(
       ({ name }) => name.toLowerCase() === router.name.toLowerCase(),
-      (names) => `${names} has the same name as this host. On an admin, run weave host rename ${router.id} NAME`,
+      (names) => `${names} has the same name as this host. On an admin host, run weave host rename ${router.id} NAME`,
     ),
     ...about(
       ({ ready }) => ready === false,

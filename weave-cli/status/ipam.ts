@@ -17,7 +17,7 @@ export async function explain(about: string, options: { readonly json?: boolean 
 
 function explainText({ sentence, todo, address, peer }: ExplainView): string {
   const claims = (address?.claims ?? []).map(
-    ({ range, origin, ...owner }) => `${range} is ${owner.self ? "this host" : hostLabel(owner)}'s: ${origin}`,
+    ({ range, origin, ...owner }) => `${range} belongs to ${owner.self ? "this host" : hostLabel(owner)}: ${origin}`,
   );
   const ranges = peer?.ranges.length ? [abridged(peer.ranges, rangesShown)] : [];
   return [sentence, ...claims, ...ranges, ...todo.map((line) => `! ${line}`)].join("\n  ");

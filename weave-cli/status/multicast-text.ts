@@ -27,7 +27,7 @@ export function multicastText({ groups, unfiltered }: MulticastView): string {
   const hosts = unfiltered.map(
     ({ host, network }) => `${hostLabel(host)}${network === null ? "" : ` (network ${network})`}`,
   );
-  return `${text}\n\nThese hosts receive all groups, because they have just started or have too many groups: ${some(hosts)}`;
+  return `${text}\n\nThese hosts receive traffic for all groups, because they have just started or have too many groups: ${some(hosts)}`;
 }
 
 const some = (names: readonly string[]) => abridged(names, namesShownMax) || "-";

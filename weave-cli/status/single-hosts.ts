@@ -13,7 +13,7 @@ export function dependenceTexts(hosts: readonly HostView[]): readonly string[] {
     if (count === 0) return [];
     const shown = pairs.slice(0, pairsShown).map((pair) => pair.map(labelOf).join(" and "));
     const more = count > shown.length ? [`${count - shown.length} more`] : [];
-    if (count === 1) return `${shown.join()} reach each other only through ${label(host)}`;
+    if (count === 1) return `${shown.join()} can reach each other only through ${label(host)}`;
     return `${count} pairs of hosts are connected only through ${label(host)}: ${[...shown, ...more].join("; ")}`;
   });
 }

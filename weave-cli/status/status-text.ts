@@ -38,7 +38,7 @@ export function peersText({ peers }: StatusView): string {
   return peers
     .map((peer) => {
       let note = "";
-      if (!peer.self && peer.stale) note = "  stale: its router does not answer, its datapath does";
+      if (!peer.self && peer.stale) note = "  stale: its datapath is responding, but its router is not";
       else if (!peer.self && !peer.reachable) note = "  unreachable";
       const rows = peer.connections.map((connection) => [
         connection.outbound ? "->" : "<-",
@@ -52,7 +52,7 @@ export function peersText({ peers }: StatusView): string {
 
 export function connectionsText(status: StatusView): string {
   const { connections, peers, datapath } = status;
-  if (connections.length === 0) return "no connections, and no targets to connect to; weave connect HOST";
+  if (connections.length === 0) return "no connections and no targets; run weave connect HOST to add a target";
   const label = hostLabels(peers);
   const rows = connections.map((connection) => {
     const { outbound, remote, state, id } = connection;
@@ -67,10 +67,10 @@ export function connectionsText(status: StatusView): string {
       !hasDatagramLink(connection, status)
     ) {
       if (isBeyondTunnel(connection, status))
-        return [...start, "indirect", "other hosts connect the routers: one of the two uses a proxy or tls://"];
+        return [...start, "indirect", "connected through other hosts: one of the two hosts uses a proxy or tls://"];
       const isNormal = areBehindNats({ ...connection, state: "retrying" }, status);
-      const why = isNormal ? "both hosts are behind NATs" : attemptText(connection) || "connecting";
-      return [...start, "indirect", `other hosts connect the routers: ${why}`];
+      const why = isNormal ? "both hosts are behind NAT" : attemptText(connection) || "connecting";
+      return [...start, "indirect", `connected through other hosts: ${why}`];
     }
     return [...start, state, attemptText(connection)];
   });
@@ -80,7 +80,7 @@ export function connectionsText(status: StatusView): string {
 function sparseText({ peers, connections }: StatusView): string {
   const connected = connections.filter(({ state }) => state === "established").length;
   const others = peers.filter(({ self, reachable }) => reachable && !self).length;
-  return `Sparse: ${connected} of ${others} hosts connected; data travels directly`;
+  return `Sparse: ${connected} of ${others} hosts connected; traffic still takes direct paths`;
 }
 
 function attemptText({ reason, reasonAgeMs, retryInMs }: ConnectionView): string {
@@ -94,7 +94,7 @@ function attemptText({ reason, reasonAgeMs, retryInMs }: ConnectionView): string
  */
 function sealing(isEncrypted: boolean, peer: DatapathPeerView | undefined): string {
   if (!isEncrypted) return "unencrypted";
-  if (peer?.path === "fast") return `PLAINTEXT by ${carrierNames[carrierOf(peer) ?? (peer.fast ? "vxlan" : "route")]}`;
+  if (peer?.path === "fast") return `PLAINTEXT via ${carrierNames[carrierOf(peer) ?? (peer.fast ? "vxlan" : "route")]}`;
   return `encrypted ${peer?.suite ?? ""}`.trimEnd();
 }
 
@@ -107,7 +107,7 @@ function connectionDetail(connection: ConnectionView, peer: DatapathPeerView | u
     `rtt=${roundTrip(path?.rttMicros ?? peer?.rttMicros ?? connection.rttMicros)}`,
     ...(peer === undefined ? [] : trafficDetail(peer)),
     ...(oneWay && !translated
-      ? [`one-way: ${outbound ? "it cannot dial this host" : "this host cannot dial it"}`]
+      ? [`one-way: ${outbound ? "the peer cannot connect to this host" : "this host cannot connect to the peer"}`]
       : []),
   ];
   return [path === undefined ? "-" : pathText(path), facts.join(" ")];
@@ -137,7 +137,7 @@ export function readyText(answer: ReadyView & Partial<SettledView>): string {
     ...failed.map((failure) => ["FAILS", "changes", unsettledText({ pending: [], failed: [failure] })]),
     ...pending.map((name) => ["PENDING", "changes", unsettledText({ pending: [name], failed: [] })]),
   ];
-  const readyLine = answer.settled === false ? "ready, but not all changes are applied" : "ready";
+  const readyLine = answer.settled === false ? "ready, but some changes have not been applied" : "ready";
   return `${ready ? readyLine : "not ready"}\n${table(rows, "  ")}`;
 }
 
@@ -155,7 +155,7 @@ export function targetsText({ targets, sharedAddresses }: StatusView): string {
     "shared",
     `address of ${host}, from ${sharedBy ?? "this host"}`,
   ]);
-  if (targets.length + shared.length === 0) return "no targets; weave connect HOST adds one";
+  if (targets.length + shared.length === 0) return "no targets; run weave connect HOST to add one";
   return table([
     ...targets.map((entry) => [
       entry.target,
@@ -190,8 +190,8 @@ export function ipamText({ ipam }: StatusView): string {
 }
 
 function ownerNote({ removed, reachable }: StatusView["ipam"]["owners"][number]): string {
-  if (removed) return " - removed; an admin will take these addresses";
-  return reachable ? "" : " - unreachable; if it is gone for good: weave host rm";
+  if (removed) return " - removed; an admin will reclaim these addresses";
+  return reachable ? "" : " - unreachable; if it is permanently offline, run weave host rm";
 }
 export function datapathText({ datapath }: StatusView): string {
   const label = hostLabels(datapath.peers);

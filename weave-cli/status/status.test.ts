@@ -16,5 +16,5 @@ test.each([undefined, "connections"])("a terminal shows that it waits for the ro
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   void status(view, {});
   await vi.advanceTimersByTimeAsync(2_000);
-  expect(write.mock.calls).toEqual([["waiting for the router to answer ..."]]);
+  expect(write.mock.calls).toEqual([["waiting for the router to respond ..."]]);
 });

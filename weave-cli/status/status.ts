@@ -41,7 +41,7 @@ export function status(view: string | undefined, options: StatusOptions): Promis
     const unreachable = (text: string) => apiError("API_UNREACHABLE", text, error.facts);
     if (step !== undefined)
       throw unreachable(`the router is still starting: it is ${step}. To wait for it, run weave status --wait 60s`);
-    throw failure ? unreachable(`no router runs, because its last start failed: ${failure.message}`) : error;
+    throw failure ? unreachable(`the router is not running because it failed to start: ${failure.message}`) : error;
   });
 }
 
@@ -71,7 +71,7 @@ async function summaryOf(client: WeaveClient): Promise<Summary> {
 }
 
 function awaitRouter<T>(answer: Promise<T>): Promise<T> {
-  return withProgress("waiting for the router to answer", answer);
+  return withProgress("waiting for the router to respond", answer);
 }
 
 function isPart(view: string): view is Part {
@@ -102,9 +102,9 @@ async function showReady({ json = false, wait }: StatusOptions): Promise<void> {
 async function awaitSettled(waitMs: Millis, report: (line: string) => void): Promise<ReadyView & SettledView> {
   const deadline = performance.now() + waitMs;
   const client = new WeaveClient({ timeoutMs: answerMsMax });
-  let [reason, reported] = ["no router answers yet", ""];
+  let [reason, reported] = ["the router is not responding yet", ""];
   using _progress = setInterval(() => {
-    if (reason !== reported) report(`weave: waiting, because ${reason}`);
+    if (reason !== reported) report(`weave: waiting because ${reason}`);
     reported = reason;
   }, 1_000);
   let unsettled = "the router is applying changes";

@@ -189,7 +189,7 @@ export class Ends {
 function tested<Target>(text: string, targets: readonly Target[]): readonly Target[] {
   if (targets.length > targetsMax)
     note(
-      `${text} has ${targets.length} addresses, and only ${targetsMax} are tested. To test another one, give its address`,
+      `${text} has ${targets.length} addresses; testing only ${targetsMax} of them. To test a different one, specify its address`,
     );
   return targets.slice(0, targetsMax);
 }
@@ -212,6 +212,6 @@ async function addressesInRuntime(text: string): Promise<readonly string[]> {
 }
 
 function unknown(text: string): Error {
-  const reason = `no host, container or DNS name is called ${text}. See weave ps --all-hosts and weave dns ls`;
+  const reason = `no host, container or DNS name matches ${text}. See weave ps --all-hosts and weave dns ls`;
   return cliError("TRACE_END_UNKNOWN", isServiceName(text) ? unknownServiceText(text) : reason, { text });
 }

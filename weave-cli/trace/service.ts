@@ -34,24 +34,27 @@ function failureOf({ from, service, isByAddress, rules, replicas }: ServiceTrace
     sentence,
   });
   if (rules === "lost")
-    return failure("service_address", `a program has removed the rules for services inside ${from.text}. Restart it`);
+    return failure(
+      "service_address",
+      `a program removed the service rules inside ${from.text}. Restart that container`,
+    );
   if (isByAddress && (rules === "none" || !from.networks.includes(service.network)))
     return failure(
       "service_address",
-      `${from.text} does not translate this address. It works only in containers of Docker and podman on the network ${service.network}. Use the name ${service.name}`,
+      `${from.text} does not translate this address. Service addresses work only in Docker and podman containers on network ${service.network}. Use the name ${service.name} instead`,
     );
-  if (replicas.length === 0) return failure("no_replica", `the service ${service.name} has no ready replica`);
+  if (replicas.length === 0) return failure("no_replica", `service ${service.name} has no ready replica`);
   const namesOf = (results: typeof replicas) => [...new Set(results.map(({ to }) => to))];
   const all = plural(namesOf(replicas).length, "replica");
   const failed = namesOf(replicas.filter(({ verdict }) => verdict === "not reachable"));
   if (failed.length > 0)
-    return failure("replica", `connections to ${failed.length} of ${all} fail: ${failed.join(", ")}`);
+    return failure("replica", `connections to ${failed.length} of ${all} failed: ${failed.join(", ")}`);
   const unknown = namesOf(replicas.filter(({ verdict }) => verdict === "unknown"));
   if (unknown.length === 0) return undefined;
   return {
     verdict: "unknown",
     reason: null,
-    sentence: `${unknown.length} of ${all} gave no result: ${unknown.join(", ")}`,
+    sentence: `the result is unknown for ${unknown.length} of ${all}: ${unknown.join(", ")}`,
   };
 }
 
@@ -65,12 +68,12 @@ async function connect({
   replicas,
   roundTripMs,
 }: ServiceTrace): Promise<TraceVerdict> {
-  const answered = "every tested replica answered";
+  const answered = "every tested replica responded";
   if (rules !== "in-force" || service.address === undefined)
     return {
       verdict: "reachable",
       reason: null,
-      sentence: `${answered}. ${from.text} gets their own addresses by DNS`,
+      sentence: `${answered}. ${from.text} resolves the name directly to the replicas' addresses`,
     };
   if (tcpPort === undefined || sender === undefined)
     return {
@@ -81,6 +84,6 @@ async function connect({
   const addresses = replicas.flatMap(({ address }) => address ?? []);
   if (await attemptService(sender, service.address, addresses, tcpPort, roundTripMs))
     return { verdict: "reachable", reason: null, sentence: `${answered}, and so did the service address` };
-  const sentence = `${answered}, but the service address did not. Check the firewall and the routes inside ${from.text}`;
+  const sentence = `${answered}, but the service address did not. Check the firewall and routes inside ${from.text}`;
   return { verdict: "not reachable", reason: "service_address", sentence };
 }

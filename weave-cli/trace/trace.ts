@@ -54,7 +54,7 @@ export async function trace(words: readonly string[], { json = false, protocol }
     : parseExplainTarget(target);
   if (words.length > 2 || (port !== undefined && (port < 1 || port > 65_535)))
     throw new WeaveError("API_REQUEST_INVALID", "use weave trace [FROM] TO[:PORT], with a port from 1 to 65535");
-  using _progress = setTimeout(() => process.stderr.isTTY && note(`waiting for ${name} to answer`), 1_000);
+  using _progress = setTimeout(() => process.stderr.isTTY && note(`waiting for ${name} to respond`), 1_000);
   const client = new WeaveClient({ timeoutMs: 15_000 });
   const { roundTripMs } = (await client.call("GET /v1/status")).router;
   const ends = new Ends(client, await client.call("GET /v1/networks"), roundTripMs);
@@ -218,7 +218,7 @@ function senderRequestOf({ isHost, host, addresses: [address] }: End): SenderReq
 function unsent({ text, host }: End): Attempt {
   const why =
     host === undefined || host.state === "self"
-      ? `no packet was sent, because weave finds no network namespace for ${text} on this host`
+      ? `no packet was sent, because weave cannot find a network namespace for ${text} on this host`
       : `no packet was sent, because the source is on ${host.name}. Run this command there`;
   return { kind: "unsent", why };
 }
@@ -247,7 +247,7 @@ function resultText({
   uncovered,
 }: TraceResult): string {
   let tracedPath = "";
-  if (route) tracedPath = `by the route of ${route.host.name}`;
+  if (route) tracedPath = `routed via ${route.host.name}`;
   else if (host !== undefined && host !== to) tracedPath = `on ${host}`;
   const own = address === to ? "" : address;
   const parts = service === undefined ? [own, tracedPath] : [`service ${service}`, own && `at ${own}`];
@@ -256,7 +256,7 @@ function resultText({
   const limit = verdict === "reachable" && ranges && !contradiction ? " where policies allow it" : "";
   const code = reason === null ? "" : ` (${reason})`;
   const lines = [`${from} -> ${target}${place && ` (${place})`}: ${verdict}${limit}${code}`, sentence];
-  if (contradiction) lines.push(`  ! the packet contradicts weave's decision: ${contradiction}`);
+  if (contradiction) lines.push(`  ! the test result contradicts weave's decision: ${contradiction}`);
   if (path && reason === "no_path") pushAll(lines, alternatives(path));
   if (path && path.path !== "local" && (reason === null || reason === "no_answer")) lines.push(pathText(path));
   // A connection that works although a host should deny it matters more than any other unknown decision.

@@ -35,9 +35,9 @@ export const traceReasons = {
   no_path: "the other host is not reachable",
   port_closed: "the target refused the connection",
   rule: "a firewall rule on this host dropped the packet",
-  no_answer: "the target did not answer",
+  no_answer: "the target did not respond",
   no_replica: "the service has no ready replica",
-  replica: "connections to some replicas of the service fail",
+  replica: "connections to some replicas of the service failed",
   service_address: "the sender does not translate the service address",
 } as const;
 
@@ -61,7 +61,7 @@ export function verdictOf(connection: TracedConnection, service: Service, attemp
   const denial = outcome?.verdict === "denied" ? outcome : undefined;
   // If the user named no port, a reset shows that packets pass both ways, unless a rule that denies them has sent it.
   if (attempt.kind === "answered" || (attempt.kind === "refused" && port === undefined && denial === undefined)) {
-    const sentence = `${to.text} answered ${packetText(service)}`;
+    const sentence = `${to.text} responded ${packetText(service)}`;
     const contradiction =
       denial &&
       `${denial.host.name} should deny this connection (${denial.reason}): ${denial.sentence}. ${report(denial.host.name)}`;
@@ -78,16 +78,23 @@ export function verdictOf(connection: TracedConnection, service: Service, attemp
   if (attempt.kind === "dropped") return dropVerdict(attempt, outcome);
   if (attempt.kind === "refused") {
     const place = publishedServer(outcome) ?? "this address";
-    const listening = `no program listens on port ${outcome?.server.port ?? port} of ${place}`;
-    return failure("port_closed", `${to.text} refused the connection: ${listening}, or a firewall rejects it`);
+    const listening = `nothing is listening on port ${outcome?.server.port ?? port} of ${place}`;
+    return failure(
+      "port_closed",
+      `${to.text} refused the connection: ${listening}, or a firewall rejected the connection`,
+    );
   }
   if (connection.sender && connection.sender.route === undefined)
     return failure("no_route", `${connection.from.text} has no route to ${to.addresses[0]}`);
   if (port === undefined && connection.route?.services)
-    return { verdict: "unknown", reason: null, sentence: `a Service answers only on its ports. Use ${to.text}:PORT` };
+    return {
+      verdict: "unknown",
+      reason: null,
+      sentence: `a Service responds only on its own ports. Use ${to.text}:PORT`,
+    };
   const isUdp = service.protocol === "udp";
-  const hint = isUdp ? "Most UDP servers ignore a packet that they do not understand" : hintFor(connection);
-  const sentence = `${to.text} did not answer ${packetText(service)}. ${hint}`;
+  const hint = isUdp ? "Most UDP servers ignore packets that they do not understand" : hintFor(connection);
+  const sentence = `${to.text} did not respond ${packetText(service)}. ${hint}`;
   return { verdict: isUdp ? "unknown" : "not reachable", reason: "no_answer", sentence };
 }
 
@@ -108,52 +115,54 @@ function publishedServer(outcome: TracedConnection["outcome"]): string | undefin
 }
 
 function packetText({ protocol, port }: Service): string {
-  return protocol === "icmp" ? "a ping" : `on ${protocol.toUpperCase()} port ${port}`;
+  return protocol === "icmp" ? "to ping" : `on ${protocol.toUpperCase()} port ${port}`;
 }
 
 function dropVerdict(
   { by, isAnswer }: Extract<Attempt, { kind: "dropped" }>,
   outcome: TracedConnection["outcome"],
 ): TraceVerdict {
-  const drop = `${placeText(by)} on this host drops the ${isAnswer ? "answer" : "packet"}`;
-  const verdict = failure("rule", `${drop}. nft -a list ruleset shows the rules`);
+  const drop = `${placeText(by)} on this host dropped the ${isAnswer ? "reply" : "packet"}`;
+  const verdict = failure("rule", `${drop}. Run nft -a list ruleset to see the rules`);
   if (!isWeaveTable(by) || outcome?.verdict !== "allowed") return verdict;
   return {
     ...verdict,
-    contradiction: `this connection should be allowed, but the rule is weave's. ${report("this host")}`,
+    contradiction: `this connection should be allowed, but one of weave's own rules dropped it. ${report("this host")}`,
   };
 }
 
 function missingNameText({ from, to }: TracedConnection): string {
   if (to.isHost && to.host?.exposed === false)
-    return `${to.host.name} has no name in the mesh, and accepts no connections from it. To allow them, run weave expose there`;
+    return `${to.host.name} has no mesh DNS name and does not accept connections from the mesh. To allow them, run weave expose on that host`;
   const network = to.networks[0] ?? defaultTraceNetwork;
   if (from.networks.length === 0 || from.networks.includes(network))
-    return `the DNS of ${from.text} does not have the name ${to.text}. Use an address, or a name of weave dns ls`;
-  const apart = `${from.text} is on network ${from.networks.join(" and ")}, and the name ${to.text} is on network ${network}`;
+    return `${from.text} cannot resolve ${to.text}. Use an address, or a name listed by weave dns ls`;
+  const apart = `${from.text} is on network ${from.networks.join(" and ")}, but the name ${to.text} is on network ${network}`;
   return `${apart}. ${from.isHost ? "Connect by address" : `Attach ${from.text} to that network too`}`;
 }
 
 function hintFor({ from, to, route, members, outcome }: TracedConnection): string {
-  if (outcome?.verdict === "unknown") return `Weave cannot tell whether it is allowed: ${stopText(outcome)}`;
+  if (outcome?.verdict === "unknown")
+    return `Weave cannot determine whether the connection is allowed: ${stopText(outcome)}`;
   const server = publishedServer(outcome);
-  if (server !== undefined) return `Check that a program in ${server} listens there, and that its firewall allows it`;
+  if (server !== undefined)
+    return `Check that a program in ${server} is listening on that port and that its firewall allows the connection`;
   const { host, container, isHost, networks, addresses } = to;
   const own = clusterOf(from, members);
   if (route?.services)
-    return `Check that the Service has this port and a ready pod, and that the policies of the cluster ${route.services.cluster} admit the ipBlock ${anonymousClient}/32`;
+    return `Check that the Service has this port and a ready pod, and that the policies in cluster ${route.services.cluster} allow ipBlock ${anonymousClient}/32`;
   if (route !== undefined && own !== undefined && from.container)
-    return `Check that the pod's annotation weave.route includes this address, and that ${route.host.name} reaches it`;
-  if (route?.network === "default") return "The route default leads only to public addresses";
-  if (route !== undefined) return `Check that ${route.host.name} reaches ${addresses[0]}, and run weave doctor there`;
+    return `Check that the pod's weave.route annotation includes this address and that ${route.host.name} can reach it`;
+  if (route?.network === "default") return "The default route carries traffic only to public addresses";
+  if (route !== undefined) return `Check that ${route.host.name} can reach ${addresses[0]}, and run weave doctor there`;
   if (networks.length === 0 && (own ?? nodeRoleClusterOf(from, members)) !== undefined)
-    return "The address is outside the mesh. If it is a Service's, use one of its ports, and check that it has a ready pod";
+    return "The address is outside the mesh. If it belongs to a Service, use one of the Service's ports and check that it has a ready pod";
   if (networks.length === 0) return "The address is outside the mesh, and no host announces a route to it";
   if (host === undefined) return "No known host has this address";
-  if (isHost) return `Check that the firewall of ${host.name} allows it on the interface weave`;
+  if (isHost) return `Check that the firewall on ${host.name} allows this traffic on the weave interface`;
   const byRole = nodeRoleClusterOf(to, members);
   if (container === undefined && byRole !== undefined)
-    return `No container of ${host.name} has this address. If it is the node's in the cluster ${byRole}, only the kubelet and NodePorts are open until weave expose`;
-  if (container === undefined) return `No container of ${host.name} has this address`;
+    return `No container on ${host.name} has this address. If it is the node's address in cluster ${byRole}, only the kubelet and NodePorts are reachable until you run weave expose`;
+  if (container === undefined) return `No container on ${host.name} has this address`;
   return `Check the containers' own firewalls, and run weave doctor on ${host.name}`;
 }

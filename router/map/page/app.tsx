@@ -60,7 +60,7 @@ function Totals({ mesh }: { readonly mesh: Mesh }) {
 
 /** Explains the colours of the wires that the graph currently shows. */
 function Legend({ mesh: { links } }: { readonly mesh: Mesh }) {
-  const texts = { ...toneTexts, idle: view.value === "projects" ? "allowed" : "other", refused: "refused" };
+  const texts = { ...toneTexts, idle: view.value === "projects" ? "allowed" : "other", refused: "denied" };
   return (
     <ul aria-label="Legend">
       {[...tones.toReversed().filter((tone) => tone !== "idle"), "refused" as const, "idle" as const]
@@ -81,14 +81,14 @@ function Notice() {
     <div role="status" class="notice">
       {value.kind === "away" && (
         <p>
-          The router does not answer since {formatTime(value.since)}; what you see is from before. This page tries again
+          The router has not responded since {formatTime(value.since)}, so the map may be out of date. This page retries
           every few seconds.
         </p>
       )}
       {value.kind === "closed" && (
         <p>
-          Access denied: the link was already used or is older than five minutes, or your session has ended. Run{" "}
-          <code>weave map</code> on the host for a new link.
+          Access denied: the link has already been used or is more than five minutes old, or your session has expired.
+          Run <code>weave map</code> on the host for a new link.
         </p>
       )}
     </div>

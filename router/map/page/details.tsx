@@ -102,7 +102,7 @@ function AboutService({ service, mesh }: { readonly service: Service; readonly m
         facts={{
           Host: card.host?.name,
           Project: service.workload?.project,
-          Health: hasEnded ? "ended" : (faultOf(service) ?? container?.health),
+          Health: hasEnded ? "exited" : (faultOf(service) ?? container?.health),
           Networks: container?.networks.join(", "),
           Names: container?.names.join("\n"),
           Addresses: container?.addresses.join("\n"),
@@ -144,7 +144,7 @@ function AboutLink({ link: { from, flows, path } }: { readonly link: Link }) {
   return (
     <>
       {flows.map((flow) => aboutFlow(flow))}
-      {flows.length === 0 && <p>No visitor in the last hour.</p>}
+      {flows.length === 0 && <p>No external clients in the last hour.</p>}
       <List title={`Path from ${from.card.name}`}>{path ? [aboutPath(path)] : []}</List>
     </>
   );
@@ -166,7 +166,7 @@ function AboutFoldedLink({ link: { flows } }: { readonly link: Link }) {
         const sum = { ...latest, bytesOut: total("bytesOut"), bytesIn: total("bytesIn") };
         return aboutFlow(sum, { From: distinct("from"), To: distinct("to") });
       })}
-      {flows.length === 0 && <p>No visitor in the last hour.</p>}
+      {flows.length === 0 && <p>No external clients in the last hour.</p>}
     </>
   );
 }
@@ -176,7 +176,7 @@ function Verdict({ flow: { from, verdict, reason, policies } }: { readonly flow:
     return (
       <p class="verdict denied">
         <b>Denied by an allowlist (weave.egress)</b>
-        For the command that allows it, run <code>weave flows --denied</code> on the host of {from.name}.
+        To see the command that allows it, run <code>weave flows --denied</code> on the host that runs {from.name}.
       </p>
     );
   const text = { allowed: "Allowed", denied: "Denied", unknown: "Not known to be allowed" }[verdict];
@@ -203,7 +203,7 @@ function aboutFlow(flow: MapFlowView, ends?: Readonly<Record<"From" | "To", stri
           From: from.address,
           To: from.type === "internet" ? to.name : to.address,
           ...ends,
-          Traffic: protocol === "dns" ? null : `${formatBytes(bytesOut)} sent, ${formatBytes(bytesIn)} answered`,
+          Traffic: protocol === "dns" ? null : `${formatBytes(bytesOut)} sent, ${formatBytes(bytesIn)} received`,
           Last: `${formatAge(lastMs)} ago`,
         }}
       />
@@ -221,7 +221,7 @@ function aboutPath({ peer, reporter, tone, text, why, endpoint, interface: devic
       <Facts
         facts={{
           "Sent to": endpoint,
-          Interface: device === null ? null : `${device} of ${reporter.name}`,
+          Interface: device === null ? null : `${device} on ${reporter.name}`,
           Loss: loss === null ? null : formatShare(loss),
         }}
       />

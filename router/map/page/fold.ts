@@ -75,16 +75,16 @@ function groupsOf(card: Card, links: readonly Link[], isUnfolded: boolean) {
 function standInFor(hidden: readonly Service[], card: Card, { isRefused = false, isRest = false }): Service {
   const hasNames = hidden.some(({ role }) => role === "name");
   let noun = hasNames ? "site" : "address";
-  if (isRefused) noun = "refused";
+  if (isRefused) noun = `denied ${noun}`;
   // A service with the role `others` is the sum of flows for which a router had no room, so the true count is higher.
   const isMore = hidden.some(({ role }) => role === "others");
   const number = isMore ? `${hidden.length - 1}+` : `${hidden.length}`;
   let name = count(hidden.length, noun, plural(noun));
-  if (isRest) name = `${number} more${isRefused ? " refused" : ""}`;
+  if (isRest) name = `${number} more${isRefused ? " denied" : ""}`;
   else if (isMore) name = `many ${plural(noun)}`;
   return { id: `${card.id}/${isRefused ? "!" : "~"}`, name, card, role: "folded" };
 }
 
 function plural(noun: string): string {
-  return noun === "address" ? "addresses" : `${noun}s`;
+  return noun.endsWith("address") ? `${noun}es` : `${noun}s`;
 }

@@ -118,7 +118,7 @@ export function outsideRowOf(service: Service, links: readonly Link[]): Row {
   const passed = own.filter(({ tone }) => tone !== "refused");
   const row = { id, name, ...(role === "folded" && { shows: card.id }) };
   const kind = `service outer ${role === "folded" ? "folded" : "absent"}`;
-  if (passed.length === 0) return { ...row, remark: "refused", kind: `${kind} denied` };
+  if (passed.length === 0) return { ...row, remark: "denied", kind: `${kind} denied` };
   const bytes = passed.reduce((sum, link) => sum + link.bytes, 0);
   return { ...row, remark: bytes === 0 ? "" : formatBytes(bytes), kind };
 }
@@ -138,7 +138,7 @@ export function rowOf(service: Service, ports: readonly Port[]): Row {
   const row = { id, name, tag: [...(own.length > 0 ? [`:${formatHostPorts(own, 1)}`] : []), ...networks].join(", ") };
   const fault = faultOf(service);
   if (fault !== undefined) return { ...row, remark: fault, kind: "service sick" };
-  if (container?.health !== "ok") return { ...row, remark: hasEnded ? "ended" : "", kind: "service absent" };
+  if (container?.health !== "ok") return { ...row, remark: hasEnded ? "exited" : "", kind: "service absent" };
   const { bytesIn, bytesOut } = container;
   return { ...row, remark: bytesIn === null ? "" : formatBytes(bytesIn + (bytesOut ?? 0)), kind: "service" };
 }

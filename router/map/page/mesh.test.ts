@@ -55,6 +55,6 @@ test("a flow stays with the container that began it, also if another one has its
   expect(links.map(({ from, tone, flows }) => [from.card.name, from.name, tone, flows.length])).toEqual([
     ["host-a", "old", "idle", 2],
     ["host-a", "new", "refused", 1],
-    ["Internet", "visitors", "refused", 1],
+    ["Internet", "external clients", "refused", 1],
   ]);
 });

@@ -96,7 +96,7 @@ export function meshOf(answers: Answers): Mesh {
   const internet = outsideCard("internet", "Internet");
   const nearby = outsideCard("nearby", "Other networks");
   const ports = portsOf(cards);
-  const visitors = () => serviceNamed(internet, "visitors", { role: "visitors" });
+  const visitors = () => serviceNamed(internet, "external clients", { role: "visitors" });
   const serviceOf = (end: FlowEnd, isClient: boolean): Service => {
     const { type, name, address } = end;
     const known = serviceOnHost(cards, end);
@@ -152,7 +152,7 @@ function cardOf(host: MapHostView, paths: readonly Path[], answers: Answers): Ca
 
 /** Returns the card's service with this name and role, and adds it to the card if it is new. */
 function serviceNamed(card: Card, name: string, more: Partial<Service> = {}): Service {
-  // The id includes the role, because a DNS name could be equal to a fixed name such as `visitors`.
+  // The id includes the role, because a DNS name could be equal to a fixed name such as `external clients`.
   const id = `${card.id}/${more.role ?? ""}/${name}`;
   const known = card.services.find((service) => service.id === id);
   if (known !== undefined) return known;

@@ -137,7 +137,7 @@ function rowsOf(row: Service, drawn: Drawn): readonly Row[] {
   for (const service of addressedServicesOf(row)) {
     if (drawn.isCompact && service.health === "ok") continue;
     const tags = [{ text: formatReadiness(service), kind: `remark ${service.health}` }];
-    lines.push({ text: `service ${service.address ?? "without address"}`, tags });
+    lines.push({ text: `service ${service.address ?? "without an address"}`, tags });
   }
   if (faults !== "" || refused.length > 0) lines.push({ text: faults, kind: "sick", tags: refused });
   let kind = faults === "" ? "service" : "service sick";
@@ -188,7 +188,7 @@ function portTags(row: Service, { mesh, linksOf }: Drawn) {
     .map(({ hostPorts }) => hostPorts.replace("/tcp", ""));
   return {
     allowed: [...tagsOf(published, "port", (ports) => `${ports} published`), ...tagsOf(portsOf(false), "port", String)],
-    refused: tagsOf(portsOf(true), "port denied", (ports) => `${ports} refused`),
+    refused: tagsOf(portsOf(true), "port denied", (ports) => `${ports} denied`),
   };
 }
 

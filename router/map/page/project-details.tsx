@@ -44,7 +44,7 @@ export function AboutReplicas({ row, children }: { readonly row: Service; readon
           Health: running.length > 0 ? formatFaults(row) || allHealthy : null,
         }}
       />
-      {hasEnded && <p>These containers made or received a connection in the last hour, and no longer run.</p>}
+      {hasEnded && <p>These containers made or received a connection in the last hour and are no longer running.</p>}
       <AddressedServices containers={running} />
       <Protections containers={running} />
       {children}
@@ -80,7 +80,7 @@ export function AddressedServices({ containers }: { readonly containers: readonl
 const titles: Readonly<Record<Protection, string>> = {
   protected: "Protected",
   partial: "Partly protected",
-  unprotected: "No policy protects it",
+  unprotected: "Not protected by any policy",
   unknown: "Protection unknown",
 };
 
@@ -104,7 +104,7 @@ export function Protections({ containers }: { readonly containers: readonly Serv
               facts={{
                 Ingress: ingress.join("\n"),
                 Egress: egress.join("\n"),
-                "Open to all": isRestricted ? openPorts.join(", ") || "no port" : null,
+                "Open to all": isRestricted ? openPorts.join(", ") || "no ports" : null,
               }}
             />
           </div>
@@ -121,7 +121,7 @@ function explain({ state, ingress, egress, ownNetworks }: ProtectionView): strin
   if (state === "partial")
     return ownNetworks.length > 0
       ? `It is also on ${ownNetworks.join(", ")}, where policies do not apply.`
-      : "Most containers on its networks can connect to every port of a protocol.";
+      : "Most containers on its networks can connect to every port for at least one protocol.";
   const open = "Every container on its networks can connect to every port";
   if (ingress.length > 0) return `${open}, because its policies allow that.`;
   return egress.length > 0 ? `${open}. Its policies limit only outgoing connections.` : `${open}.`;

@@ -27,9 +27,9 @@ export function Summary({ mesh, byHost }: { readonly mesh: Mesh; readonly byHost
     <>
       <h2>Overview</h2>
       {mesh !== byHost && isCrowded(mesh) && (
-        <p>Point at a project or a service to see its arrows to other projects.</p>
+        <p>Hover over a project or service to see its connections to other projects.</p>
       )}
-      <List title="Found">
+      <List title="Search results">
         {found.map(({ id, name, card }) => (
           <a key={id} href={linkTo(id)} class="row">
             <span>{name}</span> <small>{card.name}</small>
@@ -40,7 +40,7 @@ export function Summary({ mesh, byHost }: { readonly mesh: Mesh; readonly byHost
         {down.map(({ id, name, downSince, state }) => (
           <a key={id} href={linkTo(id)} class="warning alarm">
             {name}, since {formatTime(downSince ?? 0)}
-            {state === "stale" && ". Only its router is down; its containers still answer"}
+            {state === "stale" && ". Only its router is down; its containers are still reachable"}
           </a>
         ))}
       </List>
@@ -50,7 +50,7 @@ export function Summary({ mesh, byHost }: { readonly mesh: Mesh; readonly byHost
           .filter(({ health, retired }) => health === "down" && !retired)
           .map(({ name, network, dnsName }) => (
             <p key={`${network} ${dnsName}`} class="warning alarm">
-              {name}, on the network {network}
+              {name}, on network {network}
             </p>
           ))}
       </List>
@@ -64,7 +64,9 @@ export function Summary({ mesh, byHost }: { readonly mesh: Mesh; readonly byHost
       <Unprotected cards={mesh.cards} />
       <Links links={links} most={listedMax} />
       {links.every(({ flows }) => flows.length === 0) && <p>No connections in the last hour.</p>}
-      {!members.admin && <p>These are the connections of this host. The map of an admin shows those of all hosts.</p>}
+      {!members.admin && (
+        <p>Only this host's connections are shown. Open the map on an admin host to see connections on all hosts.</p>
+      )}
     </>
   );
 }
@@ -82,7 +84,7 @@ function Unprotected({ cards }: { readonly cards: readonly Card[] }) {
     ));
   return (
     <>
-      <List title="No policy protects">{entries.slice(0, unprotectedMax)}</List>
+      <List title="Not protected by any policy">{entries.slice(0, unprotectedMax)}</List>
       {entries.length > unprotectedMax && (
         <details class="more">
           <summary>{entries.length - unprotectedMax} more</summary>
@@ -132,7 +134,7 @@ export function Links({ links, most }: { readonly links: readonly Link[]; readon
       <List title="Denied">{refused.slice(0, most).map(entryOf)}</List>
       {most !== undefined && refused.length > most && (
         <details class="more">
-          <summary>{refused.length - most} more refused</summary>
+          <summary>{refused.length - most} more denied</summary>
           {refused.slice(most).map(entryOf)}
         </details>
       )}

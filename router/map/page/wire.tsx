@@ -26,7 +26,7 @@ export function Line({ link, route, isFaded, ports }: Props) {
       data-faded={isFaded}
       data-old={isOld}
     >
-      <title>{`${from.name} to ${to.name}${tone === "refused" ? ", refused" : ""}${ports ? `, ${ports}` : ""}`}</title>
+      <title>{`${from.name} to ${to.name}${tone === "refused" ? ", denied" : ""}${ports ? `, ${ports}` : ""}`}</title>
       <path d={route.path} class="reach" />
       <path d={route.path} class="stroke" stroke-width={width} />
       <path d={route.arrow} class="arrow" />

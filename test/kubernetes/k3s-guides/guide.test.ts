@@ -194,7 +194,7 @@ test(
     await soon(async () => expect(await secret()).not.toBe(stolen));
     await thief.ok("systemctl stop thief; weave reset --force");
     await steal("again");
-    await soon(async () => expect(await thief.ok("weave status 2>&1 || true")).toMatch(/cancelled/));
+    await soon(async () => expect(await thief.ok("weave status 2>&1 || true")).toMatch(/expired or was removed/));
     await world.remove("copy");
   },
 );
@@ -212,7 +212,9 @@ test("with the new token a deleted agent returns, and doctor is content", long, 
     const { findings } = JSON.parse((await world.computer("server").type("weave doctor --json")).stdout);
     // A busy machine holds the router up, and it rightly warns of that.
     expect(
-      (findings as Finding[]).filter((finding) => isProblemFinding(finding) && !finding.what.includes("held up")),
+      (findings as Finding[]).filter(
+        (finding) => isProblemFinding(finding) && !finding.what.includes("router stalled"),
+      ),
     ).toEqual([]);
   });
 });

@@ -118,7 +118,7 @@ async function expectEverything(): Promise<void> {
       const problems = (JSON.parse(stdout).findings as Finding[]).filter(isProblemFinding);
       // A busy machine holds the router up, and it rightly warns of that.
       expect(
-        problems.filter(({ what }) => !what.includes("held up")),
+        problems.filter(({ what }) => !what.includes("router stalled")),
         host,
       ).toEqual([]);
     }, 3 * minute);

@@ -181,9 +181,7 @@ test("packets take the fast path within a site, and go directly and encrypted be
 test("no router warns of the other sites' addresses", async () => {
   for (const node of all) {
     const warnings = async () =>
-      (await inRouter(node, "weave", "status"))
-        .split("\n")
-        .filter((line) => / ! (?!this router was held up)/.test(line));
+      (await inRouter(node, "weave", "status")).split("\n").filter((line) => / ! (?!this router stalled)/.test(line));
     await expect.poll(warnings, { timeout: longWait.timeoutMs, interval: 2_000, message: node }).toEqual([]);
   }
 });

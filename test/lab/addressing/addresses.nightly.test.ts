@@ -33,7 +33,7 @@ describe("a mesh of 4 hosts and 4,096 addresses", () => {
     expect(before).toBeGreaterThan(0);
     await labKill(lab.name, "h4", "host");
     expect(await tries("h2", "host", "rm", "--now", "h4")).toMatchObject(failure(5, "NOT_AN_ADMIN"));
-    const remedies = async () => (await tries("h2", "doctor")).stdout.match(/(?<=gone for good: ).*/g) ?? [];
+    const remedies = async () => (await tries("h2", "doctor")).stdout.match(/(?<=permanently offline, run ).*/g) ?? [];
     const remedy = await until(async () => (await remedies())[0], { what: "doctor to miss h4", everyMs: 500 });
     await follow(lab, "h1", remedy);
     await eventually(remedies).toEqual([]);
@@ -114,8 +114,8 @@ describe("addresses of both families", () => {
       address: { state: "here", claims: [{ self: true }] },
     });
     await eventually(() => explain("h3", address)).toMatchObject({
-      sentence: expect.stringMatching(/was given to a container by h2-again$/),
-      address: { state: "elsewhere", claims: [{ origin: expect.stringMatching(/h1 gave it to h2-again$/) }] },
+      sentence: expect.stringMatching(/was allocated to a container by h2-again$/),
+      address: { state: "elsewhere", claims: [{ origin: expect.stringMatching(/h1 transferred it to h2-again$/) }] },
     });
     await reaches("h1c1", address);
     expect((await explain("h3", old.id)).peer?.addresses).toBe(0);

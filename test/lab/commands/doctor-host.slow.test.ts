@@ -77,7 +77,10 @@ test("each thing that is in a router's way is found, and gone when it is mended"
   expect(await problemCodesAt(lab, "h4")).toEqual([]);
 
   const alone = await lab.exec("h4", "weave", "doctor");
-  expect([alone.status, alone.stdout]).toEqual([7, expect.stringContaining("NOT CHECKED  router  no router runs")]);
+  expect([alone.status, alone.stdout]).toEqual([
+    7,
+    expect.stringContaining("NOT CHECKED  router  the router is not running"),
+  ]);
   expect(alone.stdout).toMatch(/^0 failures, 0 warnings, \d not checked$/m);
 
   // Hosts of a lab have one clock, so the command's process gets another. It starts in 1970, as on a machine without a battery.

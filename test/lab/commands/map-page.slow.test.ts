@@ -65,7 +65,7 @@ test("a published port shows, and its 200 visitors add no row and no wire", asyn
   const before = await drawn();
   await soon(() => sendVisitors(internet, 8_080, 1).then(() => true)).toBe(true);
   await sendVisitors(internet, 8_080, 200);
-  await inGraph(/^visitors \d{2,3} kB$/).waitFor();
+  await inGraph(/^external clients \d{2,3} kB$/).waitFor();
   expect(await drawn()).toEqual(before);
 });
 
@@ -77,7 +77,7 @@ test("a connection between two other hosts that a policy refuses shows, and a cl
   await lab.client("h1").call("POST /v1/policy/objects", { manifests: [policy] });
   await lab.settled();
   expect((await lab.exec("h2c1", "ping", "-c1", "-w1", lab.address("h3c1"))).status).not.toBe(0);
-  await inGraph("h2c1 to h3c1, refused").press("Enter");
+  await inGraph("h2c1 to h3c1, denied").press("Enter");
   await shows("Details", "Denied by policy default/only-h1");
   await page.keyboard.press("Escape");
 });
@@ -109,15 +109,15 @@ test("lost packets show, and a router that is away", async () => {
   await shows("Warnings", /h1 – h3: \d+ % lost/);
   await lab.lab("loss", "h1", "h3", "0");
   await lab.lab("kill", "h2");
-  await shows("Down", /^h2, since .* its containers still answer/);
+  await shows("Down", /^h2, since .* its containers are still reachable/);
   await lab.lab("start", "h2");
 });
 
 test("a page whose router dies says so, and goes on with the next one", async () => {
   await lab.lab("kill", "h1");
-  await page.getByText("The router does not answer").waitFor();
+  await page.getByText("The router has not responded").waitFor();
   await lab.lab("start", "h1");
-  await page.getByText("The router does not answer").waitFor({ state: "detached" });
+  await page.getByText("The router has not responded").waitFor({ state: "detached" });
   await shows("Graph", "this host");
   expect(looking.faults).toEqual([]);
 });

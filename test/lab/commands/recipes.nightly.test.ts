@@ -159,7 +159,7 @@ describe("a friend", () => {
 
     await sh("h1", `docker run -d --network shared ${dns} --name apart ${server}`);
     expect((await lab.exec("h1", "weave", "trace", "apart", "printer")).stdout).toMatch(
-      /apart is on network shared, and .*network weave/,
+      /apart is on network shared, but .*network weave/,
     );
 
     await sh("h1", "weave host rm h2");

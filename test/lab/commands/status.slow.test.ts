@@ -9,7 +9,7 @@ import { meshLab } from "../support/mesh-lab.ts";
 const lab = meshLab({ hosts: 4, words: ["--nat=h2=port-restricted,h3=port-restricted,h4=udp-blocked"] });
 const longWait = { timeout: 45_000, interval: 300 };
 const status = (host: string, ...view: string[]) => lab.ok(host, "weave", "status", ...view);
-const anyWarning = / ! (?!this router was held up)/;
+const anyWarning = / ! (?!this router stalled)/;
 
 test("a host behind a NAT looks healthy", async () => {
   const address = await lab.hostAddress("h3");
@@ -49,7 +49,7 @@ test("a killed router is reported also by a host that is not its neighbour, and 
   await lab.lab("kill", "h3");
   const hosts = await lab.client("h2").call("GET /v1/hosts/containers", undefined, 5_000);
   expect(hosts.map(({ containers }) => containers[0]?.bytesIn === null)).toEqual([false, false, true, false]);
-  expect(await status("h2")).toMatch(/\nh3 +\? +direct .*! no connection to the router of h3\./s);
+  expect(await status("h2")).toMatch(/\nh3 +\? +direct .*! no connection to the router on h3\./s);
   await lab.lab("start", "h3");
 });
 
@@ -86,7 +86,7 @@ test("a dead host is listed until it is removed, also after a restart, and its n
   const { token } = await lab.json<{ token: string }>("h1", "invite");
   const joined = await lab.exec("h2", "weave", "join", "--name=h3", token);
   expect(joined.stderr).toContain("another host is called h3, so this one is h3-2");
-  await expect.poll(() => status("h1"), longWait).toMatch(/\nh3 +- +down for \d.*! no answer from/s);
+  await expect.poll(() => status("h1"), longWait).toMatch(/\nh3 +- +down for \d.*! no response from/s);
   expect(await lab.ok("h1", "weave", "ps", "--all-hosts")).toMatch(/c1 +h3 \(down for .*\) +weave +unknown +- +- /);
   const downSince = async () =>
     (await lab.client("h1").call("GET /v1/hosts/containers")).find((host) => host.id === id)?.downSince;

@@ -83,10 +83,10 @@ test("follows a route, and names a missing one, a policy and a firewall", async 
 
 test("without a port it pings, or tries a port that policies allow; it does not guess for another host's container", async () => {
   expect(await sh("h1", `weave ping h1c1 ${lab.ipv6("h2c1")}`)).toMatch(
-    /reachable\n\S+ answered a ping\npackets to h2 go directly/,
+    /reachable\n\S+ responded to ping\npackets to h2 go directly/,
   );
   expect(await sh("h1", "weave trace h1c1 web")).toContain(
-    ": reachable where policies allow it\nweb answered on TCP port 80",
+    ": reachable where policies allow it\nweb responded on TCP port 80",
   );
   await expect(sh("h1", "weave trace h2c1 h1c1:80")).rejects.toThrow(/exit status 1: .*: unknown\n.* is on h2/);
   await expect(sh("h1", "weave trace nothing")).rejects.toThrow("exit status 4");

@@ -170,7 +170,7 @@ describe("three homes and a server", () => {
 
   test("status and doctor complain only about the server", async () => {
     expect(await weave(left, "status", "connections")).toMatch(
-      /\(datagrams\) +h2 +established.*both hosts are behind NATs/s,
+      /\(datagrams\) +h2 +established.*both hosts are behind NAT/s,
     );
     for (const home of [hub, left])
       for (const command of ["status", "doctor"])

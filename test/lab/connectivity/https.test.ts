@@ -155,7 +155,7 @@ test("status and doctor accept such hosts", async () => {
   for (const host of ["h1", "h2", "h4"]) {
     const { stdout: shown } = await lab.exec(host, "sh", "-c", "weave status && weave doctor");
     expect(shown).toMatch(/ is ready /);
-    expect(shown).not.toMatch(/^FAIL |allow (UDP|TCP)|open TCP|no control connection|send-proxy/im);
+    expect(shown).not.toMatch(/^FAIL |allow (UDP|TCP)|no control connection|send-proxy/im);
   }
 });
 

@@ -109,7 +109,7 @@ test("three commands on two hosts replace the server, without a warning", async 
   const type = async (host: string, line: string) => {
     const { status, stdout, stderr } = await lab.exec(host, ...line.split(" "));
     expect(status, stderr).toBe(0);
-    expect(stdout + stderr).not.toMatch(/warning| ! (?!this router was held up)|does not reach/);
+    expect(stdout + stderr).not.toMatch(/warning| ! (?!this router stalled)|does not reach/);
     return stdout;
   };
   await type(home, `weave host rm ${server}`);
@@ -129,7 +129,7 @@ test("three commands on two hosts replace the server, without a warning", async 
   await talk();
   for (const host of [...homes, newServer]) {
     const status = () => sh(host, "weave status");
-    await expect.poll(status, { timeout: 60_000, interval: 1_000 }).not.toMatch(/ ! (?!this router was held up)/);
+    await expect.poll(status, { timeout: 60_000, interval: 1_000 }).not.toMatch(/ ! (?!this router stalled)/);
   }
   expect(await dialsToOld()).toBe(0);
 });

@@ -100,7 +100,7 @@ beforeAll(async () => {
 test("without DNS64, join and doctor name a remedy, and it works", async () => {
   await startNameServer("iterator");
   const remedy =
-    /only IPv6, and cannot reach 198.51.100.1, .* no NAT64 prefix[^"]*"64:ff9b::192.0.0.170 ipv4only.arpa"/;
+    /IPv6-only and cannot reach 198.51.100.1, .* not advertise a NAT64 prefix[^"]*"64:ff9b::192.0.0.170 ipv4only.arpa"/;
   const joined = await tries(six, "join", await invite(server));
   expect(joined).toMatchObject({ status: 6, stderr: expect.stringMatching(remedy) });
   expect(joined.stderr).not.toContain("firewall");

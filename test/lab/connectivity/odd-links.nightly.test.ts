@@ -61,7 +61,7 @@ describe("a round trip of 5 s", () => {
     expect(await lab.ok("h2", "weave", "ps", "--all-hosts")).toContain("h1c1");
     expect(await lab.exec("h2", "weave", "doctor")).toMatchObject({
       status: 0,
-      stdout: expect.not.stringContaining("cannot be dialled"),
+      stdout: expect.not.stringContaining("can no longer be reached"),
     });
     const { events } = await lab.client("h2").call("GET /v1/report");
     expect([events["connection-up"], events["connection-down"]]).toEqual([1, undefined]);

@@ -138,7 +138,7 @@ describe("over Tailscale", () => {
     for (const host of ["h2", "h3"]) {
       await tailnet.stop(host);
       // Without its VPN, h3 still reaches h2 through h4 on its LAN.
-      await soon(() => lab.says(host, "weave status")).toMatch(/no answer from|relayed via h4/);
+      await soon(() => lab.says(host, "weave status")).toMatch(/no response from|relayed via h4/);
       await tailnet.start(host);
       await expectDownload("web");
     }
@@ -151,7 +151,7 @@ describe("over Tailscale", () => {
     await powerOn(state, hostNamed(state, "h2"));
     await lab.useNameServer("h2", noNameServer);
     await lab.sh("h2", "weave launch");
-    await soon(() => lab.says("h2", "weave status")).toContain("no answer from");
+    await soon(() => lab.says("h2", "weave status")).toContain("no response from");
     await tailnet.start("h2");
     await serve(lab, "h2", "rebooted");
     await expectDownload("rebooted");
@@ -214,7 +214,7 @@ describe.each([
     // After an outage, doctor measures the present loss with pings.
     await lab.sh("h1", "nft insert rule inet hub forward meta l4proto '{ icmp, ipv6-icmp }' accept");
     await vpn.wgQuick("h3", "down");
-    await soon(() => lab.says("h3", "weave status")).toContain("no answer from");
+    await soon(() => lab.says("h3", "weave status")).toContain("no response from");
     await vpn.wgQuick("h3", "up");
     await expectDownload();
     await expectHealthy(lab, "h2", "h3");

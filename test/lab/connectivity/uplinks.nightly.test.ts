@@ -125,7 +125,7 @@ describe("a host whose only peer is off", () => {
     await sleep(60_000);
     expect((await backupBytes(lab)) - before).toBeLessThan(overheadBytes.unanswered * (await tests()));
     expect((await lab.exec("h2", "weave", "doctor")).stdout).toContain(
-      "no member answers through any uplink (eth0, eth1)",
+      "no host is responding through any uplink (eth0, eth1)",
     );
   });
 });

@@ -118,7 +118,9 @@ test("a container that joins more groups than bridge and router hold cuts no lis
   await awaitListeners(lab, "h1", group, [], ["h2"]);
   const stream = startStream(lab, "h1c1", group);
   await listen(lab, "h2c1", group);
-  expect(await lab.ok("h1", "weave", "status", "multicast")).toMatch(/receive all groups.*: h2 \(network weave\)/);
+  expect(await lab.ok("h1", "weave", "status", "multicast")).toMatch(
+    /receive traffic for all groups.*: h2 \(network weave\)/,
+  );
   await Promise.all([stream.stop(), hoarder.stop()]);
 });
 

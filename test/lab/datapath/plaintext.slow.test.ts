@@ -39,7 +39,7 @@ describe("h1 and h2 trust each other's underlay, and h3 trusts them without bein
     const sealed = await sendNumbered(lab, "h3c1", "h1c1", { port: 7_002 });
     await awaitCarried(lab, ["h1", "h2"], true);
     const shown = await lab.ok("h1", "weave", "status", "connections");
-    expect(shown).toMatch(/h2 +established +PLAINTEXT by VXLAN +direct/);
+    expect(shown).toMatch(/h2 +established +PLAINTEXT via VXLAN +direct/);
     expect(shown).toMatch(/h3 +established +encrypted \S+ +direct/);
     expect(await lab.ok("h1", "weave", "status")).toMatch(/^h2 .* direct +NO .*\nh3 .* direct +yes /m);
     expect((await peerOf(lab, "h1", "h2"))?.candidates[0]?.why).toContain("in plaintext");

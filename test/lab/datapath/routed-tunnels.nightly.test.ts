@@ -118,7 +118,7 @@ describe.each(tunnels)("%s", (tunnel) => {
       expect((await bytesAtRouter(lab))[0]).toBeGreaterThanOrEqual(6 * 1_028);
       expect(await lab.ok("h1", "weave", "trace", "h2")).toMatch(new RegExp(reason));
       const connections = await lab.ok("h1", "weave", "status", "connections");
-      expect(connections).toMatch(new RegExp(`PLAINTEXT by ${called} .*${reason}`));
+      expect(connections).toMatch(new RegExp(`PLAINTEXT via ${called} .*${reason}`));
     }, 60_000);
     await reaches();
   });

@@ -82,7 +82,7 @@ describe("without encryption", () => {
     expect(await lab.ok("h1", "weave", "status")).toMatch(/Routes: 2 of 2 hosts directly, 1 by (IPIP|VXLAN)/);
     expect(await lab.ok("h1", "weave", "route", "ls")).toMatch(/h3 +by (IPIP|VXLAN) .*no plain route/);
     const { stdout: findings } = await lab.exec("h1", "weave", "doctor", "--verbose");
-    expect(findings).toMatch(/h3 answers .* by (IPIP|VXLAN) .*no plain route/);
+    expect(findings).toMatch(/h3 responds .* by (IPIP|VXLAN) .*no plain route/);
     // The tunnels' addresses are in the range, which is not a conflict.
     expect(findings).not.toContain("weave-rt-");
     expect(findings).toMatch(/ok +firewall-forward/);

@@ -96,7 +96,7 @@ test("the commands name the other policy domains, and say which one decides", as
   expect(await says("h1", `weave trace ${at("web@h1").path} ${at("db@blue").address}:80`)).toContain(
     "follows the policies of the cluster blue",
   );
-  expect(await sh("h2", `weave trace shop/web ${at("db@h1").address}`)).toContain("answered");
+  expect(await sh("h2", `weave trace shop/web ${at("db@h1").address}`)).toContain("responded");
   expect(await sh("h1", "weave flows")).toMatch(/^shop\/web@blue .* denied by \S+ \(policy_ingress\)$/m);
 });
 

@@ -49,7 +49,7 @@ beforeAll(async () => {
 test("a single node becomes ready, and a host without a Node is refused although it has all that nodes have", async () => {
   await cluster.createNode("h1");
   await isUnavailable("h1").toBe("False");
-  await soon(async () => (await statusOf("h3")).router.excluded).toContain("waits for an admin");
+  await soon(async () => (await statusOf("h3")).router.excluded).toContain("is waiting for an admin");
   expect([await statesOf("h1"), await statesOf("h3")]).toEqual([["admin"], []]);
 });
 

@@ -142,7 +142,7 @@ test("containers and the host find a Service's name, the cluster gets no other n
   expect(await says(pods["h2"]!, "dig @169.254.67.83 early.weave.internal example.com")).toMatch(
     /IN\s+A\s+10\..*SERVFAIL/s,
   );
-  expect(await sh("h1", `weave trace early ${name}:80`)).toContain(`(${services.h3} by the route of`);
+  expect(await sh("h1", `weave trace early ${name}:80`)).toContain(`(${services.h3} routed via`);
   const [script, resolved] = [
     fileURLToPath(new URL("../support/dns/resolved.sh", import.meta.url)),
     `${lab.directory}/resolved`,

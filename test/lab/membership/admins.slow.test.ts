@@ -57,7 +57,7 @@ test("the admin is replaced and ejected while it and a member are away: the memb
   await expectStates(["h2", "h4"], states);
   await expectWorking("h3", "h4");
   await until(async () => (await statusOf("h1")).router.excluded ?? false, { what: "h1 to learn of its ejection" });
-  expect(await weave("h1", "status")).toContain("ejected");
+  expect(await weave("h1", "status")).toContain("removed this host");
 });
 
 test("a new recovery phrase loses no packet; a host that was away warns until it accepts the phrase too", async () => {
@@ -66,9 +66,9 @@ test("a new recovery phrase loses no packet; a host that was away warns until it
   const { fingerprint } = await lab.json<{ fingerprint: string }>("h3", "admin", "rotate");
   await weave("h2", "admin", "trust", fingerprint);
   await labStart(lab.name, "h4");
-  await until(async () => (await weave("h4", "status")).includes("another recovery key"), { what: "h4 to warn" });
+  await until(async () => (await weave("h4", "status")).includes("a different recovery key"), { what: "h4 to warn" });
   await weave("h4", "admin", "trust", fingerprint);
-  for (const host of ["h2", "h3", "h4"]) expect(await weave(host, "status")).not.toContain("another recovery key");
+  for (const host of ["h2", "h3", "h4"]) expect(await weave(host, "status")).not.toContain("a different recovery key");
   expect((await stopPings([ping]))[0]?.lost).toEqual([]);
   await restart("h4");
   await expectStates(["h2", "h3", "h4"], "h3 admin, h2 member, h4 member, h1 removed");

@@ -70,7 +70,7 @@ test("an ejection ends direct paths and the TCP fallback, and members forget the
 
 test("the ejected host reports why, and members do not warn about it", async () => {
   const reason = await exclusion();
-  expect(reason).toMatch(/^h1 ejected this host.*weave join/);
+  expect(reason).toMatch(/^h1 removed this host.*weave join/);
   expect(await weave("h4", "status")).toContain(reason);
   const doctor = await tries("h4", "doctor", "--json");
   expect([doctor.status === 0, doctor.stdout]).toEqual([false, expect.stringContaining(reason)]);
@@ -116,7 +116,7 @@ test("neither a restart nor its disk from before the ejection brings it back", a
   await lab.lab("kill", "h4");
   await replaceState("h4", backup);
   await lab.lab("start", "h4");
-  expect(await exclusion()).toContain("ejected");
+  expect(await exclusion()).toContain("removed this host");
   await shutOut(lab, "h4c1", ...theirContainers);
 });
 
@@ -132,9 +132,12 @@ test("its addresses are quarantined, and return with --now although the admin re
 test("a new key does not get in with the old token, but with a new one", async () => {
   await weave("h4", "reset", "--force");
   const refused = await tries("h4", "launch", "--name=h4", `--join=${h4.token}`);
-  expect(refused).toMatchObject({ status: 5, stderr: expect.stringContaining("expired, cancelled or used") });
+  expect(refused).toMatchObject({
+    status: 5,
+    stderr: expect.stringContaining("has expired, was removed or has already been used"),
+  });
   const reason = await exclusion();
-  expect(reason).toContain("expired, cancelled or used");
+  expect(reason).toContain("has expired, was removed or has already been used");
   expect((await tries("h4", "attach", h4.container)).stderr).toContain(reason);
 
   await weave("h4", "join", await invite());

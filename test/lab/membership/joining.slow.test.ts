@@ -57,7 +57,7 @@ describe("with invitations", () => {
     expect(await weave("h1", "invite", "ls")).not.toContain(id);
     expect(await lab.json("h2", "join", token)).toMatchObject({ changed: false });
     await weave("h2", "reset");
-    expect(await tries("h2", "join", "--name=office", token)).toMatchObject(failure(5, "cancelled"));
+    expect(await tries("h2", "join", "--name=office", token)).toMatchObject(failure(5, "has expired, was removed"));
 
     expect(await tries("h1", "reset")).toMatchObject(failure(5, "the only admin"));
     expect(await weave("h1", "reset", "--force")).toContain("weave admin add");
@@ -149,9 +149,9 @@ describe("after a mistake", () => {
     await lab.settled("h1", "h2");
     expect(await isOwner()).toBe(true);
     expect(await weave("h1", "host", "rm", "h2")).toContain("The addresses return");
-    await eventually(async () => (await statusOf("h2")).router.excluded).toContain("ejected");
+    await eventually(async () => (await statusOf("h2")).router.excluded).toContain("removed this host");
     await weave("h2", "stop");
-    expect(await tries("h2", "launch")).toMatchObject({ ...failure(5, "h1 ejected this host"), stdout: "" });
+    expect(await tries("h2", "launch")).toMatchObject({ ...failure(5, "h1 removed this host"), stdout: "" });
 
     await weave("h2", "stop");
     await weave("h1", "host", "rm", "--now", "h2");
@@ -254,7 +254,7 @@ describe("with --open", () => {
     await eventually(() => othersOf("h3")).toMatchObject([
       { meshId: await meshOf("h1"), hosts: [expect.stringContaining("h1")] },
     ]);
-    for (const host of ["h1", "h3"]) expect(await weave(host, "status")).toContain("To join them: on each host");
+    for (const host of ["h1", "h3"]) expect(await weave(host, "status")).toContain("To merge them: on each host");
     await follow(lab, "h3", (await othersOf("h1"))[0]?.advice ?? "", { ADDRESS: underlayOf("h1") });
     await eventually(() => meshOf("h3")).toBe(await meshOf("h1"));
     await eventually(() => othersOf("h1")).toEqual([]);

@@ -42,7 +42,7 @@ test("a user without root or a router prepares a mesh, and no secret is printed 
 });
 
 test("an admin waits at its first start, and the hosts form one mesh", async () => {
-  expect(await join("h1")).toContain("has started with an empty disk");
+  expect(await join("h1")).toContain("started with an empty disk");
   expect(await tries("h1", "invite")).toMatchObject(failure(5, "weave bootstrap"));
   // The simulator covers the start without this command, which takes 75 seconds.
   await weave("h1", "bootstrap");
@@ -78,7 +78,7 @@ test("the first admin is created again: it waits for a host that is off, and kee
   await Promise.all([weave("h1", "stop"), weave("h3", "stop")]);
   await replaceState("h1");
   await join("h1");
-  await eventually(async () => (await statusOf("h1")).ipam.detail).toContain("waits for the records of h3.");
+  await eventually(async () => (await statusOf("h1")).ipam.detail).toContain("waiting for records from h3.");
   await weave("h3", "launch");
   await awaitReady("h1");
   expect(await statusOf("h1")).toMatchObject({ router: { id: router.id }, ipam: { meshId: ipam.meshId } });

@@ -134,7 +134,7 @@ function journeyOn(lab: Lab, runtime: "docker" | "podman", hasIpv6Egress: boolea
     });
     const trace = async (name: string) => (await says("h1", `weave trace job ${name}:7`)).replace(/\s+/g, " ");
     expect(await trace(metadata)).toContain("no name allows a link-local, metadata or mesh address");
-    expect(await trace(forge)).toContain("answered on TCP port 7");
+    expect(await trace(forge)).toContain("responded on TCP port 7");
     const text = await trace(mirror);
     expect(text).toContain(`resolves to ${forbidden.lan}, a private address`);
     expect(await lab.takeLeaks()).toEqual([]);

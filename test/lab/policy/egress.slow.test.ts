@@ -102,7 +102,7 @@ function journeyOn(lab: ReturnType<typeof egressLab>, runtime: string) {
       expect(await lab.takeLeaks()).toEqual([]);
       expect(await gets("missing", 2)).toBe(false);
       expect((await lab.queries()).filter((name) => !/^api\.example\.com$|\.example\.org$/.test(name))).toEqual([]);
-      expect(await sh("h1", "weave trace job api.example.com:80 || true")).toContain("answered on TCP port 80");
+      expect(await sh("h1", "weave trace job api.example.com:80 || true")).toContain("responded on TCP port 80");
       expect(await lab.says("h1", "weave trace job example.net:80")).toMatch(
         /\(egress_label\)\nthe allowlist of job does not allow/,
       );

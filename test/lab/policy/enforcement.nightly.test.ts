@@ -71,7 +71,7 @@ test("status, policy ls, the metrics and the log show the same, even after a res
     expect(text).toMatch(/enforced on 2 of 5 hosts.*! h3 has failed.*! h4 has not accepted the new recovery key/s);
     expect(text).not.toContain(remedy);
   }
-  expect((await attempt("h1", "weave doctor")).stdout).toContain("enforcement  h3 has failed");
+  expect((await attempt("h1", "weave doctor")).stdout).toContain("enforcement  h3 failed to apply");
   expect(await sh("h2", "weave policy ls")).toContain("enforced on 2 of 5 hosts");
   await soon(() => sh("h1", "weave logs")).toMatch(/not-enforced.*h3/);
 });

@@ -273,7 +273,7 @@ test("the admin learns which hosts enforce a policy, and why the others do not",
   expect(await lab.exec("h2", "weave", "status", "--ready", "--wait=2s")).toMatchObject({
     status: 1,
     stdout: expect.stringMatching(/^ +FAILS +changes +the router cannot update .*weave_policy/m),
-    stderr: expect.stringMatching(/^weave: waiting, because /),
+    stderr: expect.stringMatching(/^weave: waiting because /),
   });
 
   const refused = await lab.attempt("h1", `weave apply -f ${await lab.file("db.yaml", JSON.stringify(onlyWeb))}`);

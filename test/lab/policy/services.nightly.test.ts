@@ -173,7 +173,7 @@ test("a policy that denies one replica fails its share of the connections, and t
   await applyForTest(networkPolicy("default/green", selecting("green", "colour")));
   expect(await answers(client, web)).toBe("-,blue");
   expect(await traced("client web:80")).toEqual([1, "web replica", "blue reachable", "green policy_ingress"]);
-  expect(await outputOf("trace client web:80")).toContain("connections to 1 of 2 replicas fail: green");
+  expect(await outputOf("trace client web:80")).toContain("connections to 1 of 2 replicas failed: green");
   for (const target of ["web:80", `${web}:80`, "web"]) {
     const { status, output } = await weave("h1", `policy explain ${client.address} ${target}`);
     expect([status, output.split("\n")[0]]).toEqual([1, expect.stringMatching(/to 1 of 2 replicas .* denied: green$/)]);
@@ -283,7 +283,7 @@ test("a published port leaves a replica at its stop signal", async () => {
 });
 
 test("doctor and trace find a client whose rules were flushed", async () => {
-  expect(await says("h1", "weave doctor --json")).toContain("the rules for services are in");
+  expect(await says("h1", "weave doctor --json")).toContain("service rules are installed in");
   await sh(
     "h1",
     "nsenter --net=$(docker inspect -f {{.NetworkSettings.SandboxKey}} job) nft flush table weave_services",

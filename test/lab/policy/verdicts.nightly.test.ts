@@ -116,6 +116,6 @@ test("trace says so if a packet passes that should be denied", async () => {
     `nsenter --net=${netns} nft 'table ip t { chain c { type nat hook output priority -100; ${redirect}; }; }'`,
   );
   expect(await sh("h1", "weave trace db free:80")).toMatch(
-    /: reachable\n.*\n +! the packet contradicts .*policy_ingress/,
+    /: reachable\n.*\n +! the test result contradicts .*policy_ingress/,
   );
 });

@@ -438,7 +438,7 @@ describe("faults", () => {
     await soon(statuses).toEqual([done, done]);
     // The router brings an interface up again at once, but not one with another name.
     await sh("h1", "while ip link set weave-tap down; do ip link set weave-tap name away || true; done");
-    await soon(statuses).toMatchObject([failed(51, /weave-tap is gone/), done]);
+    await soon(statuses).toMatchObject([failed(51, /weave-tap is missing/), done]);
     await sh("h1", "ip link set away name weave-tap");
     await soon(statuses).toEqual([done, done]);
     await labKill(lab.name, "h2", "router");

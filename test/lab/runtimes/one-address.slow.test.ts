@@ -243,7 +243,7 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : [dockerRelease])("Docker %i
     expect(await inside("web", "ip address")).not.toContain(` ${first}/`);
     expect(await inside("web", `ip route get 239.1.2.3 from ${second}`)).not.toContain("dev eth1");
     await sh("docker network connect bridge web");
-    await soon(hints).toEqual([expect.stringMatching(/Docker's bridges.*: web$/)]);
+    await soon(hints).toEqual([expect.stringMatching(/Docker bridge network.*: web$/)]);
     await soon(() => inside("web", "nft list tables")).not.toContain("weave_egress_nat");
     await sh("docker network disconnect bridge web");
     await expectShown("web", second);
@@ -301,7 +301,7 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : [dockerRelease])("Docker %i
     await createServer("bridged", "-p 8017:80 --network front");
     await sh("docker network connect weave bridged; docker start bridged");
     await soon(() => sh("docker exec bridged cat /www/index.html")).not.toBe("");
-    await sh(await remedyFor(/Docker's bridges.*: bridged$/));
+    await sh(await remedyFor(/Docker bridge network.*: bridged$/));
     await soon(() => boundAddressAt(8017)).toBe(await addressOf("bridged"));
     await sh("docker rm -f bridged");
   });
@@ -336,7 +336,7 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : [dockerRelease])("Docker %i
     );
     expect((await hints()).some((what) => /older than 28\.1.*: web$/.test(what))).toBe(release < 28);
     await inside("web", deleteRules);
-    expect(await hints()).toContainEqual(expect.stringMatching(/has deleted the table.*: web$/));
+    expect(await hints()).toContainEqual(expect.stringMatching(/deleted the \S+ table.*: web$/));
   });
 
   test("weave reset takes the mesh address and the NAT out of a running container", async () => {

@@ -47,7 +47,7 @@ test.for(Object.entries(attackers))("a private network loses nothing during the 
 
   const attacker = lab.start(host, execPath, program, "10.99.0.1", attack);
   await until(async () => (await overBudgetOn(home)).includes(host), { what: `${host} to exceed its budget` });
-  expect(await sh(home, "weave status")).toContain(`${host} sends more control messages`);
+  expect(await sh(home, "weave status")).toContain(`${host} is sending more control messages`);
   expect(await overBudgetOn(office)).not.toContain(home);
   expect(attacker.stdout() + attacker.stderr(), "the attack goes on").toBe("");
   await sh(home, `weave host rm ${host}`);

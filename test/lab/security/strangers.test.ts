@@ -262,13 +262,13 @@ for one, (place, _) in places.items():
     test.each(["tcp", "udp"])("the status says that the router cannot start without its %s port", async (protocol) => {
       await squat(`${protocol},127.0.0.1,6783`);
       expect((await lab.exec("h1", "weave", "launch")).status).not.toBe(0);
-      expect(await status()).toMatch(new RegExp(`its last start failed: .*${protocol} port 6783`, "i"));
+      expect(await status()).toMatch(new RegExp(`it failed to start: .*${protocol} port 6783`, "i"));
     });
 
     test("the status warns of the other ports, and the router takes them when they are free", async () => {
       const program = await squat(...ofMetrics, ...atDns(293), "udp,0.0.0.0,6784");
       await lab.ok("h1", "weave", "launch", "--fast-path=trusted=10.99.0.0/16");
-      const warnings = ["metrics are not served", "no DNS server answers", "user 65534 uses UDP port 6784"];
+      const warnings = ["cannot serve metrics", "no DNS server answers", "user 65534 uses UDP port 6784"];
       const warned = async () => {
         const text = (await lab.client("h1").call("GET /v1/status")).router.warnings.join();
         return warnings.filter((warning) => text.includes(warning));
@@ -372,6 +372,6 @@ describe("a mesh with a password", () => {
     }
     expect(await weave("h1", "logs")).toContain("wrong-password");
     const { stderr } = await tries("h3", "attach", `wl-${lab.name}-h3c1`);
-    expect(stderr).toMatch(/cannot join the mesh of 10.99.0.1: .*passwords differ.*NOT_A_MEMBER/);
+    expect(stderr).toMatch(/cannot join the mesh at 10.99.0.1: .*passwords differ.*NOT_A_MEMBER/);
   });
 });
