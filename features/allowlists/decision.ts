@@ -80,14 +80,14 @@ const modelWith = (entryAt: EntryNamer): Model => ({
       return denied(
         "egress_label",
         host,
-        `${restrictionText(client.name, own.list)}, which blocks the networks of its runtime`,
-        "Use only networks with the driver weave",
+        `${restrictionText(client.name, own.list)}, which blocks its container runtime's own networks`,
+        "Use only networks that have the weave driver",
       );
     if (!client.isRecorded && !own.sources.includes(original.source))
       return denied(
         "egress_label",
         host,
-        `${restrictionText(client.name, own.list)}, so it may send only from its own addresses`,
+        `${restrictionText(client.name, own.list)}, so it can send only from its own addresses`,
       );
     const denying = lists.filter((facts) => !isPermitted(snapshot, facts, hop));
     return denying.length === 0 ? undefined : refusal(snapshot, denying, client, hop, entryAt);
@@ -175,8 +175,11 @@ function missingEntry(snapshot: Snapshot, denying: readonly AllowlistFacts[], ho
   if (name !== undefined && needed !== undefined) {
     const wanted = withPort(formatEntry({ name, isPrivate: needed === "private" }));
     if (needed === "plain") return { wanted };
-    const kind = hop.exit.kind === "host" ? "an address of the host" : "a private address";
-    return { wanted, note: `${name} resolves to ${destination}, ${kind}, which only an entry with private: allows` };
+    const kind = hop.exit.kind === "host" ? "a host address" : "a private address";
+    return {
+      wanted,
+      note: `${name} resolves to ${destination} (${kind}), which requires an entry with the private: prefix`,
+    };
   }
   // The rules see a replica's address, and only the service's name also covers later replicas.
   const inMesh = entryAt(destination, hop.connection.to !== destination);
@@ -185,10 +188,10 @@ function missingEntry(snapshot: Snapshot, denying: readonly AllowlistFacts[], ho
   if (listed !== undefined && inMesh === undefined)
     return {
       wanted,
-      note: `${listed} resolves to this address, but no name allows a link-local, metadata or mesh address`,
+      note: `${listed} resolves to this address, but name entries never allow link-local, metadata or mesh addresses`,
     };
   const isUnresolved = needed === "plain" && denying.some((facts) => facts.names.length > 0);
-  const note = "Its names allow only the addresses that the container has received from DNS";
+  const note = "Name entries allow only the addresses that the container has resolved through DNS";
   return isUnresolved ? { wanted, note } : { wanted };
 }
 
@@ -202,7 +205,7 @@ function refusal(
   const { wanted, note } = missingEntry(snapshot, denying, hop, entryAt);
   const owners = denying.map(({ list }) => (list.scope === "container" ? client.name : allowlistName(list)));
   const commands = denying.map(
-    ({ list }) => `on ${list.scope === "mesh" ? "an admin" : hop.host.name}: ${allowCommand(list, wanted)}`,
+    ({ list }) => `on ${list.scope === "mesh" ? "an admin host" : hop.host.name}: ${allowCommand(list, wanted)}`,
   );
   const denial = denied(
     "egress_label",

@@ -45,7 +45,7 @@ export function allowlistHandlers(deps: Deps): Pick<Handlers, "GET /v1/allowlist
     },
     async "POST /v1/allowlists/edit"({ container, network, add, remove }) {
       if ((container === undefined) === (network === undefined))
-        throw apiError("API_REQUEST_INVALID", "name either a container or a network", { field: "container" });
+        throw apiError("API_REQUEST_INVALID", "specify either a container or a network", { field: "container" });
       await deps.networksRead();
       const targets = container === undefined ? hostListsOf(deps, network ?? "") : [ownListOf(deps, container)];
       return edit(deps, targets, parseAllowlist(add), parseAllowlist(remove));
@@ -66,7 +66,7 @@ async function edit(
   // A mistyped entry must not look like a success, because its destination would stay open.
   const [missing] = present.size > 0 ? unwanted.difference(present) : [];
   if (missing !== undefined) {
-    const text = `the list of ${allowlistName(first)} has no entry ${missing}. weave egress ls shows its entries`;
+    const text = `the allowlist of ${allowlistName(first)} has no entry ${missing}. Run weave egress ls to list its entries`;
     throw apiError("ALLOWLIST_UNKNOWN", text, { entry: missing });
   }
   const edited = targets.map((list) => {
@@ -98,7 +98,7 @@ function stillDenied(deps: Deps, list: AppliedAllowlist, added: Allowlist): Read
       .map(formatEntry)
       .map(
         (text) =>
-          `the list of ${allowlistName(other)} applies too, and does not allow ${text}. Run${other.scope === "mesh" ? " on an admin" : ""}: ${allowCommand(other, text)}`,
+          `the allowlist of ${allowlistName(other)} also applies and does not allow ${text}. ${other.scope === "mesh" ? "On an admin host, run" : "Run"}: ${allowCommand(other, text)}`,
       ),
   );
   return new Set(warnings);
@@ -134,7 +134,7 @@ function containerMeant(text: string, known: readonly ContainerDescription[]): C
   const isUnique = new Set(byId.map(({ id }) => id)).size === 1;
   const meant = known.find(({ name }) => name === text) ?? (isUnique ? byId[0] : undefined);
   if (meant !== undefined) return meant;
-  const message = `no container ${shown(text)} is on this host's weave networks. weave ps lists the containers; for a network's list, use --network`;
+  const message = `container ${shown(text)} is not on any weave network on this host. Run weave ps to list containers, or use --network for a network's allowlist`;
   throw apiError("CONTAINER_UNKNOWN", message, { container: text });
 }
 
@@ -144,8 +144,8 @@ function ownListOf(deps: Deps, container: string): EditableAllowlist {
   if (own !== undefined) return own;
   const [other] = all;
   const text = other
-    ? `${container} has no list of its own. To change the list of ${allowlistName(other)}, use --network ${other.name}${other.scope === "mesh" ? " --mesh" : ""}`
-    : `${container} has no allowlist, so it is not restricted. Create it with the label ${egressLabel}`;
+    ? `${container} has no allowlist of its own. To change the allowlist of ${allowlistName(other)}, use --network ${other.name}${other.scope === "mesh" ? " --mesh" : ""}`
+    : `${container} has no allowlist, so it is not restricted. To restrict it, recreate it with the ${egressLabel} label`;
   throw apiError("ALLOWLIST_UNKNOWN", text, { container });
 }
 
@@ -154,8 +154,8 @@ function hostListsOf({ lists }: Deps, network: string): readonly EditableAllowli
   const found = lists.ofHost().filter(({ name }) => name === network);
   if (found.length > 0) return found;
   const text = lists.ofNetworks().some(({ name }) => name === network)
-    ? `the list of network ${network} belongs to the whole mesh. Run the command on an admin, with --mesh`
-    : `network ${shown(network)} has no allowlist on this host. Create it in Docker or podman with the label ${egressLabel}`;
+    ? `the allowlist of network ${network} is mesh-wide. Run this command with --mesh on an admin host`
+    : `network ${shown(network)} has no allowlist on this host. Create the network in Docker or podman with the ${egressLabel} label`;
   throw apiError("ALLOWLIST_UNKNOWN", text, { network });
 }
 

@@ -266,7 +266,7 @@ test("a refused write fails the response and the start that need it, and is retr
   host.kernel.beforeWrite = () => Promise.reject(new Error("no memory"));
   for (const _attempt of [1, 2]) expect(await host.resolve(first, "b.example.com")).toBe("error 2");
   await expect(host.start(restricted("late", second, "a.example.com"))).rejects.toThrow("no memory");
-  expect(host.warnings()).toEqual(["cannot update the rules of the egress allowlists: no memory"]);
+  expect(host.warnings()).toEqual(["cannot update the egress allowlist rules: no memory"]);
   host.kernel.beforeWrite = async () => {};
   await pass(5_000);
   expect([host.kernel.permitted(job), host.warnings()]).toEqual([Object.values(sites), []]);

@@ -82,7 +82,7 @@ interface Plan extends AllowlistSender, OwnRules {
   readonly checks: readonly Check[];
 }
 
-const rulesName = "the rules of the egress allowlists";
+const rulesName = "the egress allowlist rules";
 /** How often br_netfilter is checked. The kernel does not announce that another program has unloaded it. */
 const checkBridgesEveryMs: Millis = 1_000;
 const overflowShownMs: Millis = 3_600_000;
@@ -132,7 +132,7 @@ export class AllowlistEnforcer implements Feature {
     });
     const check = derived({ rows, checks: this.#bridgeChecks }, ({ rows, checks }) => rows.length > 0 && checks);
     this.#bridges = deps.controllers.add({
-      name: "the filter that applies allowlists between containers",
+      name: "the allowlist filter for traffic between containers",
       warningKind: "policy",
       inputs: { check },
       apply: ({ check }) => check !== false && deps.filterBridgedFrames(),
@@ -141,7 +141,7 @@ export class AllowlistEnforcer implements Feature {
       rows.some(({ ipv6 }) => ipv6.length > 0) ? ranges.find((one) => familyOf(one) === "IPv6") : undefined,
     );
     this.#resetRoute = deps.controllers.add({
-      name: "the route for resets of denied connections",
+      name: "the route used to reset denied connections",
       warningKind: "policy",
       inputs: { range },
       apply: ({ range }) => setResetRoute(deps.kernel, range),
@@ -196,7 +196,7 @@ export class AllowlistEnforcer implements Feature {
     const name = row.name ?? row.containerId;
     const [first] = lists;
     if (first !== undefined && ![row, ...siblings].some(startsClosed)) {
-      const text = `${restrictionText(name, first)}, which must hold from the container's start. Create the container on a Docker or podman network with the driver weave`;
+      const text = `${restrictionText(name, first)}, which must be enforced from the moment the container starts. Create the container on a Docker or podman network that uses the weave driver`;
       throw apiError("NETWORK_REFUSED", text, { container: row.containerId });
     }
     for (const list of lists) this.#assertEnforceable(name, list, row.allowed);
@@ -230,7 +230,7 @@ export class AllowlistEnforcer implements Feature {
       const at = names.server.resolvedNames.of(row).overflowedAt;
       if (at === undefined || clock.now() - at > overflowShownMs || !(lists.isRestricted(row) || hasNamesInPolicy(row)))
         return [];
-      return `the container ${row.name} got more than ${resolutionsMax} addresses by DNS within a minute, so connections to the oldest are refused until it queries their names again. Permit their networks too, not only their names`;
+      return `container ${row.name} resolved more than ${resolutionsMax} addresses within a minute, so connections to the oldest ones are denied until it resolves their names again. Add their address ranges to the allowlist in addition to their names`;
     });
     return [...this.#ownNetworkWarnings(), ...new Set(overflowing)];
   }
@@ -327,13 +327,13 @@ export class AllowlistEnforcer implements Feature {
   #ownNetworkWarnings(): readonly string[] {
     return [...this.#restricted.get().values()].flatMap(({ rows, lists: [list] }) => {
       const { name = "", description, ownNetworks = [] } = rows.find((row) => row.ownNetworks?.length) ?? rows[0] ?? {};
-      const subject = `the container ${restrictionText(name, list as AppliedAllowlist)}`;
+      const subject = `container ${restrictionText(name, list as AppliedAllowlist)}`;
       // The network got its list after the container was attached.
       if (!rows.some(startsClosed))
-        return `${subject}, but did not start on a Docker or podman network with the driver weave, so its DNS queries can bypass the list. Create it again on such a network, or detach it`;
+        return `${subject}, but was not started on a Docker or podman network that uses the weave driver, so its DNS queries can bypass the allowlist. Recreate it on such a network, or detach it`;
       return ownNetworks.map(
         ({ name: network }) =>
-          `${subject}, but is also on the network ${network}, where weave cannot enforce it. Rules inside the container block that network, but not for raw sockets. Run ${description?.runtime} network disconnect ${network} ${name}`,
+          `${subject}, but is also on network ${network}, where weave cannot enforce the allowlist. Rules inside the container block that network, but raw sockets can bypass them. Run ${description?.runtime} network disconnect ${network} ${name}`,
       );
     });
   }
@@ -355,9 +355,9 @@ function describeGaps(restricted: ReadonlyMap<string, Restricted>): string | und
     if (!lists.some(({ scope }) => scope === "mesh")) return [];
     const name = rows[0]?.name;
     if (!rows.some(startsClosed))
-      return `${name} was added by weave attach or CNI, so its DNS queries can bypass the list`;
+      return `${name} was added by weave attach or CNI, so its DNS queries can bypass the allowlist`;
     const [other] = rows.flatMap(({ ownNetworks = [] }) => ownNetworks);
-    return other ? `${name} is also on the network ${other.name}, whose driver is not weave` : [];
+    return other ? `${name} is also on network ${other.name}, which does not use the weave driver` : [];
   });
   return gaps.length === 0 ? undefined : abridged(gaps, gapsShown, "; ");
 }

@@ -85,7 +85,9 @@ export class MeshAllowlists implements Feature {
     return Array.from(this.#merged.get(), ([network, list]) => ({
       network,
       entries: list.entries,
-      problem: list.isUnreadable ? `this release cannot read the allowlist of ${network}` : disputeIn(network, list),
+      problem: list.isUnreadable
+        ? `this version of weave cannot read the allowlist of ${network}`
+        : disputeIn(network, list),
       by: this.#deps.values.authorOf?.(meshAllowlistVersions.nameOf({ id: list.recordIds[0] ?? "" })) ?? null,
     }));
   }
@@ -145,12 +147,12 @@ export class MeshAllowlists implements Feature {
     const { self, isAdmin, members } = this.#deps;
     if (isAdmin(self)) return;
     const admins = members().hosts.flatMap(({ name, state }) => (state === "admin" ? name : []));
-    const text = `only an admin can change a mesh-wide allowlist. Run the command on ${admins.join(" or ") || "an admin"}`;
+    const text = `only an admin can change a mesh-wide allowlist. Run this command on ${admins.join(" or ") || "an admin host"}`;
     throw apiError("NOT_AN_ADMIN", text);
   }
 }
 
 function disputeIn(network: string, { disputed }: MeshList): string | null {
   if (disputed.length === 0) return null;
-  return `admins have changed the mesh-wide allowlist of ${network} at the same time, so it denies the entries on which they differ: ${abridged(disputed, entriesShown)}. On an admin, run weave apply, or weave egress add or rm with --network ${network} --mesh`;
+  return `several admins changed the mesh-wide allowlist of ${network} at the same time, so the conflicting entries are denied: ${abridged(disputed, entriesShown)}. On an admin host, run weave apply, or run weave egress add or rm with --network ${network} --mesh`;
 }

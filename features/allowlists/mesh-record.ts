@@ -27,7 +27,7 @@ const AllowlistVersion = v.strictObject({
     v.array(
       v.pipe(
         v.string(),
-        parsed(parseEntry, "an entry of an allowlist"),
+        parsed(parseEntry, "an allowlist entry"),
         v.transform((entry) => formatEntry(entry)),
       ),
     ),
@@ -42,7 +42,7 @@ export const meshAllowlistVersions: SharedValue<"allowlist/NAME", AllowlistVersi
   schema: AllowlistVersion,
   check(name, value) {
     const network = networkOfRecord(meshAllowlistVersions.keyOf(name)?.id ?? "");
-    if (network === undefined) throw new Error(`${name} is not about a separate network`);
+    if (network === undefined) throw new Error(`${name} does not refer to a separate network`);
     if (meshAllowlistVersions.read(value) !== undefined) return undefined;
     return { reason: "it has an unknown field or an invalid entry", scope: `network/${network}` };
   },
@@ -134,14 +134,14 @@ export function editedEntries(
   if (list?.isUnreadable)
     throw apiError(
       "HOSTS_OUTDATED",
-      `this release cannot read ${subject}. Upgrade weave on this host, or replace the list with weave apply`,
+      `this version of weave cannot read ${subject}. Upgrade weave on this host, or replace the allowlist with weave apply`,
     );
   const { entries = [], disputed = [] } = list ?? {};
   const removed = canonicalEntries(remove);
   const absent = removed.find((entry) => !entries.includes(entry) && !disputed.includes(entry));
   if (list === undefined && add.length === 0) throw noListOf(network);
   if (absent !== undefined) {
-    const text = `${subject} has no entry ${absent}. weave egress ls shows its entries`;
+    const text = `${subject} has no entry ${absent}. Run weave egress ls to list its entries`;
     throw apiError("ALLOWLIST_UNKNOWN", text, { entry: absent });
   }
   const kept = entries.filter((entry) => !removed.includes(entry));
@@ -149,17 +149,17 @@ export function editedEntries(
 }
 
 export function noListOf(network: string): Error {
-  const text = `the network ${network} has no mesh-wide allowlist. weave egress ls shows the lists`;
+  const text = `network ${network} has no mesh-wide allowlist. Run weave egress ls to list allowlists`;
   return apiError("ALLOWLIST_UNKNOWN", text, { network });
 }
 
 /** @throws NETWORK_INVALID, NETWORK_REFUSED */
 export function assertMayHaveList(network: string): void {
   if (!isNetworkName(network)) {
-    const text = `${JSON.stringify(network)} is not a valid network name. weave network ls lists the networks`;
+    const text = `${JSON.stringify(network)} is not a valid network name. Run weave network ls to list networks`;
     throw apiError("NETWORK_INVALID", text, { network });
   }
   if (network !== defaultNetworkName) return;
-  const text = `the network ${network} cannot have an allowlist, because all its containers could then reach each other. Create a separate network with weave network add`;
+  const text = `network ${network} cannot have an allowlist, because all its containers could then reach each other. Create a separate network with weave network add`;
   throw apiError("NETWORK_REFUSED", text, { network });
 }

@@ -48,7 +48,7 @@ export class Narrowing {
   constructor(deps: Deps) {
     this.#deps = deps;
     this.controller = deps.controllers.add({
-      name: "the check that ends the connections that allowlists deny",
+      name: "the check that closes connections denied by allowlists",
       warningKind: "policy",
       enforces: ["allowlists"],
       inputs: { due: this.#due },

@@ -73,7 +73,7 @@ function warningOf(facts: typeof reported): string {
     members: () => ({ hosts: [thief], invitations: [{ invitation: facts.openInvitation }] }),
     clusterOf: (key: PeerKey) => (key === host ? facts.reportersCluster : undefined),
   } as never);
-  return /Replace the token|Eject it/.exec(feature.warnings?.().join() ?? "")?.[0] ?? "";
+  return /Replace the token|Remove it/.exec(feature.warnings?.().join() ?? "")?.[0] ?? "";
 }
 
 testVariants(
@@ -95,7 +95,7 @@ testVariants(
   warningOf,
   { ...reported, openInvitation: "new" },
   "",
-  [["state", "member", "Eject it"]],
+  [["state", "member", "Remove it"]],
 );
 testVariants(
   "a host outside all clusters reports nothing",

@@ -62,7 +62,7 @@ test("a host that joins again needs a new approval, and its pods and policies go
   const sessions = new Set<unknown>();
   for (let time = 0; time < 2; time++) {
     expect([await join(), await join()]).toEqual([true, false].map((changed) => ({ changed, isApproved: false })));
-    expect(startPod).toThrow("waits to become a node");
+    expect(startPod).toThrow("is waiting for approval to become a node");
     expect([await approve(), await approve()]).toEqual([{ changed: true }, { changed: false }]);
     await mesh.pass(0);
     expect(node.isGuardOpen).toBe(true);

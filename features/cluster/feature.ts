@@ -129,7 +129,7 @@ export class NodeRole implements Feature {
     const isSilent = clock.now() - this.#agentHeardAt >= agentSilenceMs;
     if (!hasNodeRole(self) || !this.#controller.isApplied() || !isSilent) return [];
     return [
-      `this host is a node of the cluster ${clusterOf(self)}, but the cluster's agent does not run here, so no new pod starts and policies are not updated. Check the node with kubectl -n weave get pods -o wide. If Kubernetes was removed from this host, run weave cluster leave`,
+      `this host is a node of cluster ${clusterOf(self)}, but the Kubernetes agent is not running here, so new pods cannot start and policies are not being updated. Check the node with kubectl -n weave get pods -o wide. If Kubernetes was removed from this host, run weave cluster leave`,
     ];
   }
 
@@ -148,10 +148,10 @@ export class NodeRole implements Feature {
     const role = this.#role();
     const name = members().hosts.find(({ peer }) => peer === self)?.name ?? "HOST";
     if (role === null || role.state === "ended")
-      return `${name} is a host of a mesh, and has no node role. To make it a node, run there: weave cluster join ${wanted ?? role?.cluster ?? "CLUSTER"}`;
+      return `${name} is a mesh host without the node role. To make it a node, run this command on it: weave cluster join ${wanted ?? role?.cluster ?? "CLUSTER"}`;
     if (role.state === "requested")
-      return `${name} waits to become a node. On an admin, run: weave cluster approve ${name} ${role.cluster}`;
-    return `${name} cannot be a node of ${role.cluster}, because an admin has confined or ejected it. See weave host ls`;
+      return `${name} is waiting for approval to become a node. On an admin host, run: weave cluster approve ${name} ${role.cluster}`;
+    return `${name} cannot be a node of ${role.cluster}, because an admin has confined or removed it. See weave host ls`;
   }
 
   /**
@@ -164,7 +164,7 @@ export class NodeRole implements Feature {
     const role = this.#role();
     const isAsked = role !== null && role.state !== "ended";
     if (isAsked && role.cluster !== cluster)
-      throw refused(`this host has joined the cluster ${role.cluster}. Run weave cluster leave first`);
+      throw refused(`this host has already joined cluster ${role.cluster}. Run weave cluster leave first`);
     if (!isAsked) {
       this.#assertKnown(cluster);
       await this.#requests.set({ host: self }, { cluster, id: toHex(random.bytes(requestIdBytes)), hasEnded: false });
@@ -177,7 +177,7 @@ export class NodeRole implements Feature {
   /** Ends this host's node role (`weave cluster leave`). Resolves when all pods are disconnected. */
   async #end(): Promise<{ readonly changed: boolean }> {
     if (this.#deps.isDedicated)
-      throw refused("the cluster runs this host's router. To remove the node, run kubectl delete node");
+      throw refused("this host's router is managed by the cluster. To remove the node, run kubectl delete node");
     const own = { host: this.#deps.self };
     const request = this.#requests.get(own);
     const changed = request !== undefined && !request.hasEnded;
@@ -190,10 +190,10 @@ export class NodeRole implements Feature {
   async #approve(host: PeerKey, cluster: string): Promise<{ readonly changed: boolean }> {
     const request = this.#requests.get({ host });
     if (request && !request.hasEnded && request.cluster !== cluster)
-      throw refused(`the host has asked to be a node of ${request.cluster}, not of ${cluster}`);
+      throw refused(`the host has asked to join cluster ${request.cluster}, not ${cluster}`);
     if (request === undefined || request.hasEnded)
       throw refused(
-        `the host has not asked to be a node of ${cluster}. Its root must run there first: weave cluster join ${cluster}`,
+        `the host has not asked to join cluster ${cluster}. First run this command as root on that host: weave cluster join ${cluster}`,
       );
     this.#assertMayBeNode(host);
     return this.#setApproval(host, { cluster, id: request.id });
@@ -211,14 +211,18 @@ export class NodeRole implements Feature {
     const { admission, hosts } = members();
     const member = hosts.find(({ peer, state }) => peer === host && state !== "removed");
     if (admission !== "invitation")
-      throw refused("a cluster needs a mesh with invitations. To replace a password, run weave admin rotate");
+      throw refused(
+        "a cluster requires a mesh that uses invitations. To switch from a password to invitations, run weave admin rotate",
+      );
     if (settings().isRouted)
-      throw refused("a node needs an address on the mesh, which hosts of a routed mesh lack. Use an empty machine");
+      throw refused(
+        "a node needs a mesh address, and hosts in a routed mesh do not have one. Use a machine that is not in the mesh yet",
+      );
     if (member === undefined) throw refused("the host is not a member of a mesh. See weave status");
     if (member.terms.cluster !== undefined || (host === self && isDedicated))
-      throw refused(`${member.name} is a node already: a cluster runs its router`);
+      throw refused(`${member.name} is already a node: its router is managed by a cluster`);
     if (member.terms.networks !== undefined)
-      throw refused(`${member.name} is confined. On an admin, run weave host unconfine ${member.name}`);
+      throw refused(`${member.name} is confined. On an admin host, run weave host unconfine ${member.name}`);
   }
 
   /** @throws CLUSTER_UNKNOWN */
@@ -229,7 +233,7 @@ export class NodeRole implements Feature {
     const known = [...new Set(named)].filter((name) => name !== undefined).toSorted();
     if (known.includes(cluster)) return;
     const advice =
-      known.length > 0 ? `Use ${known.join(" or ")}` : `On an admin, run weave invite --cluster ${cluster}`;
+      known.length > 0 ? `Use ${known.join(" or ")}` : `On an admin host, run weave invite --cluster ${cluster}`;
     throw apiError("CLUSTER_UNKNOWN", `the mesh has no cluster ${cluster}. ${advice}`, { cluster });
   }
 
@@ -250,10 +254,10 @@ export class NodeRole implements Feature {
    */
   #whyOtherCluster(recoveryKey: PeerKey | undefined, cluster: string | undefined): string | undefined {
     if (recoveryKey !== undefined && !this.#deps.isKeyOfMesh(recoveryKey))
-      return "this machine is a host of another mesh than the cluster's. Install weave with a token from weave invite --cluster NAME, or run weave reset on this machine";
+      return "this machine and the cluster belong to different meshes. Install weave with a token from weave invite --cluster NAME, or run weave reset on this machine";
     const role = this.#role();
     if (role === null || role.state === "ended" || cluster === undefined || cluster === role.cluster) return undefined;
-    return `this host has joined the cluster ${role.cluster}, and its kubelet the cluster ${cluster}. There, run \`weave cluster leave\` and \`weave cluster join ${cluster}\``;
+    return `this host has joined cluster ${role.cluster}, but its kubelet belongs to cluster ${cluster}. On this host, run \`weave cluster leave\` and then \`weave cluster join ${cluster}\``;
   }
 
   async #apply(hasRole: boolean): Promise<void> {

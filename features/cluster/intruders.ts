@@ -30,7 +30,7 @@ export interface Theft {
 export const intruderMetrics = [
   gauge<readonly Theft[]>(
     "cluster_intruders",
-    "Hosts that joined with a cluster's token although no Node named them, until they are ejected and the token is replaced.",
+    "Hosts that joined with a cluster's token but match no Node. Counted until they are removed and the token is replaced.",
     ["cluster"],
     (thefts) => thefts.map(({ cluster, names }) => [names.length, { cluster }]),
   ),
@@ -80,7 +80,7 @@ export function intrudersFeature(deps: IntrudersDeps): Feature & { thefts(): rea
 function theftText({ cluster, names, isTokenValid }: Theft): string {
   const intruders = abridged(names, namedMax);
   const remedy = isTokenValid
-    ? `Replace the token. On an admin, run weave invite --cluster ${cluster} --replace, or weave cluster k3s --replace-token if that admin is the k3s server`
-    : "The token is no longer valid, but such a host is still a member. Eject it with weave host rm";
-  return `the token of the cluster ${cluster} is stolen: ${intruders} joined with it, and no Node has that key. ${remedy}`;
+    ? `Replace the token: on an admin host, run weave invite --cluster ${cluster} --replace, or weave cluster k3s --replace-token if that host is the k3s server`
+    : "The token is no longer valid, but an intruder is still a member. Remove it with weave host rm";
+  return `the token for cluster ${cluster} has been stolen: ${intruders} joined with it, but no Node has a matching key. ${remedy}`;
 }

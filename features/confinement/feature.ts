@@ -63,7 +63,10 @@ function factsOf(deps: Deps): ConfinementFacts {
   const isApproved = (host: PeerKey, id: string) => routeApprovals.on(deps).get({ host, id }) !== undefined;
   const holders = [
     ...hosts.filter(({ state }) => state === "member"),
-    ...invitations.map(({ invitation, terms }) => ({ name: `the hosts of invitation ${shortId(invitation)}`, terms })),
+    ...invitations.map(({ invitation, terms }) => ({
+      name: `hosts that join with invitation ${shortId(invitation)}`,
+      terms,
+    })),
   ];
   return {
     confined: holders.flatMap(({ name, terms: { networks } }) =>

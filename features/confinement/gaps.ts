@@ -28,30 +28,30 @@ export function confinementGaps({
     {
       feature: "routed mode",
       hosts: isRouted ? inside(defaultNetworkName) : [],
-      effect: "all containers share one network, so a confined host reaches them all. Protect them with policies",
+      effect: "all containers share one network, so a confined host can reach all of them. Protect them with policies",
     },
     ...trusting.map((host) => ({
       feature: `--fast-path trusted= on ${host}`,
       hosts: namesOf(confined).filter((name) => name !== host),
       effect:
-        "a confined host that can send into a trusted network can forge packets for any network of the mesh. Keep it out of the trusted networks, or run weave set --fast-path off",
+        "a confined host that can send packets into a trusted network can forge traffic for any network in the mesh. Keep it out of the trusted networks, or run weave set --fast-path off",
     })),
     ...lanPorts.flatMap(({ host, port, network }) => [
       {
-        feature: `the LAN port ${port} on ${host}`,
+        feature: `LAN port ${port} on ${host}`,
         hosts: inside(network).filter((name) => name !== host),
-        effect: `a host on the network ${network} reaches the devices of that LAN without an approval, and can pose as them. Give the port a network of its own`,
+        effect: `any host on network ${network} can reach and impersonate the devices on that LAN without approval. Put the port on a dedicated network`,
       },
       {
-        feature: `the LAN port ${port} on ${host}`,
+        feature: `LAN port ${port} on ${host}`,
         hosts: outside(network),
-        effect: `a confined host that is connected to that LAN reaches the network ${network}, like any device there. Keep it off that LAN`,
+        effect: `a confined host that is connected to that LAN can reach network ${network}, like any other device on the LAN. Keep it off that LAN`,
       },
     ]),
     ...twoWayRoutes.map(({ host, cidr }) => ({
       feature: `the two-way route to ${cidr} on ${host}`,
       hosts: outside(defaultNetworkName),
-      effect: `a confined host with an address in ${cidr} reaches the network ${defaultNetworkName}, like any machine there. Keep it out of that network, or add the route without --two-way`,
+      effect: `a confined host with an address in ${cidr} can reach network ${defaultNetworkName}, like any other machine in that range. Keep it out of that range, or add the route without --two-way`,
     })),
   ];
   return gaps.filter(({ hosts }) => hosts.length > 0);

@@ -19,8 +19,8 @@ export function sharedNameWarnings(
         const unapproved = index.winnersOf(name, network).filter(({ level }) => level === "container");
         const hosts = [...new Set(unapproved.flatMap(({ host }) => confined.get(host) ?? []))].toSorted();
         if (hosts.length === 0) return [];
-        return `clients of ${name} may reach the confined host ${abridged(hosts, listedMax)}, which has a container of that name too. On an admin, run weave dns approve HOST ${name} for each host that may serve it`;
+        return `clients of ${name} may reach confined host ${abridged(hosts, listedMax)}, which also has a container with that name. On an admin host, run weave dns approve HOST ${name} for each host that should serve the name`;
       }),
     );
-  return abridgedLines([...new Set(warnings)], listedMax, "names that confined hosts share; see weave dns ls");
+  return abridgedLines([...new Set(warnings)], listedMax, "names shared with confined hosts; see weave dns ls");
 }

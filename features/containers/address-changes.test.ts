@@ -35,7 +35,7 @@ test.each([
   [
     "new",
     { labelled: { ...labelled, labels: { app: "db", version: "2" } } },
-    /or up to a minute earlier \(app\).*in labels that no policy selects/,
+    /or within a minute afterwards \(app\).*in labels that no policy selects/,
   ],
   ["new", { labelled: { ...labelled, namespace: "bank" } }, /its namespace changed/],
 ])("the notice for the container %s with %j names both addresses and the cause", async (id, more, cause) => {
@@ -70,7 +70,7 @@ test("the notice says if another container has taken the address", async () => {
   const { stored, first, second, run } = await afterWeb();
   await run("other", first, { name: "other" });
   await run("old", second);
-  expect(stored.changeNotices(host)).toEqual([expect.stringMatching(/container web .* was given away/)]);
+  expect(stored.changeNotices(host)).toEqual([expect.stringMatching(/container web .* was reassigned/)]);
 });
 
 test("containers whose addresses changed for the same reason share a notice", async () => {

@@ -81,7 +81,7 @@ function describeChange(row: EndpointRow, last: LastAddress | undefined, unixMs:
     what: `container ${row.name} changed from ${formatIpv4(from)} to ${formatIpv4(last.address)}`,
     advice:
       `because ${reason}. Reload or restart clients that cached the old address, such as nginx. ` +
-      `To keep the address next time, ${prevention}. This notice ends 24 hours after the change`,
+      `To keep the address next time, ${prevention}. This notice expires 24 hours after the change`,
   };
 }
 
@@ -96,11 +96,11 @@ function explain(
       return ["its namespace changed", fix];
     case "labels":
       return [
-        `a label changed that a policy selected at that time, or up to a minute earlier (${abridged(cause.keys, 3)})`,
-        `put changing values in labels that no policy selects, or ${fix}`,
+        `one of its labels changed while a policy selected that label, or within a minute afterwards (${abridged(cause.keys, 3)})`,
+        `keep values that change in labels that no policy selects, or ${fix}`,
       ];
     case "taken":
-      return ["the old one was given away while the container was stopped", fix];
+      return ["the old address was reassigned while the container was stopped", fix];
     case "unidentified":
       if (runtime?.kind === "docker")
         return [
@@ -108,7 +108,7 @@ function explain(
           `${defersStarts ? "" : "run weave set --deferred-starts and "}start containers one at a time, use Docker 29 or later, or ${fix}`,
         ];
       if (runtime?.kind === "podman")
-        return ["podman's event log did not have its labels", `check events_logger in containers.conf, or ${fix}`];
-      return ["the old one was not available", fix];
+        return ["its labels were missing from podman's event log", `check events_logger in containers.conf, or ${fix}`];
+      return ["the old address was not available", fix];
   }
 }

@@ -41,7 +41,7 @@ test("what is refused is said once, and claimed again until it is the container'
   adoption.reconcile(attached);
   await settled();
   expect(adoption.warnings()).toEqual([
-    "container a uses 10.32.0.5, which this host has not assigned to it: it belongs to h9, which is not reachable",
+    "container a is using 10.32.0.5, which this host has not assigned to it: it belongs to h9, which is not reachable",
   ]);
   expect(allocations.length).toBe(2);
   adoption.reconcile(attached);

@@ -47,7 +47,7 @@ export class Adoption {
   readonly #deps: AdoptionDeps;
   readonly #wanted = new Map<string, Wanted>();
   readonly #limited = atMost(claimsAtOnce);
-  readonly #claims = new BackgroundJobs("the claims of the addresses that containers use");
+  readonly #claims = new BackgroundJobs("the claims for addresses in use by containers");
 
   constructor(deps: AdoptionDeps) {
     this.#deps = deps;
@@ -95,11 +95,11 @@ export class Adoption {
       .slice(0, warningsMax)
       .map(
         ({ owner, address, reason }) =>
-          `container ${owner.container} uses ${formatIpv4(address.address)}, which this host has not assigned to it: ${reason}`,
+          `container ${owner.container} is using ${formatIpv4(address.address)}, which this host has not assigned to it: ${reason}`,
       );
     const rest = refused.length - shown.length;
     return rest > 0
-      ? [...shown, `${rest} more addresses are used by containers of this host, but not assigned to them`]
+      ? [...shown, `${rest} more addresses are in use by containers on this host without being assigned to them`]
       : shown;
   }
 

@@ -121,7 +121,7 @@ export function allowlistGuards(
   lists: Pick<HostAllowlists, "restricts" | "isRestricted">,
 ): NamespaceOwner<Plan> {
   return {
-    name: "the rules of the egress allowlists",
+    name: "the egress allowlist rules",
     isRequiredBy: (row) => lists.isRestricted(row),
     plan(rows) {
       if (!lists.restricts(rows)) return undefined;

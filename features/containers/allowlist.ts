@@ -54,12 +54,12 @@ export function parseAllowlist(texts: readonly string[]): Allowlist {
   const invalid = (problem: string) =>
     apiError("API_REQUEST_INVALID", `the allowlist (${egressLabel}) ${problem}`, { field: egressLabel });
   if (texts.length > entriesMax)
-    throw invalid(`has more than ${entriesMax} entries. Use wildcards, such as *.example.org, or wider networks`);
+    throw invalid(`has more than ${entriesMax} entries. Use wildcards such as *.example.org, or larger address ranges`);
   return texts.map((text) => {
     const entry = parseEntry(text);
     if (entry !== undefined) return entry;
     throw invalid(
-      `has the invalid entry ${shown(text)}. Use a name or a network without host bits, with an optional port: api.example.com, *.example.org:443, private:mirror.example.com, db:5432, 192.168.5.0/24, [2001:db8::1]:22`,
+      `has an invalid entry ${shown(text)}. Use a name or an address range without host bits, with an optional port. Examples: api.example.com, *.example.org:443, private:mirror.example.com, db:5432, 192.168.5.0/24, [2001:db8::1]:22`,
     );
   });
 }
@@ -107,8 +107,8 @@ export function allowCommand({ scope, name }: AllowlistOwner, entry: string): st
 /** Says why a container is restricted, as in "job has the label weave.egress". */
 export function restrictionText(container: string, list: AllowlistOwner): string {
   return list.scope === "container"
-    ? `${container} has the label ${egressLabel}`
-    : `${container} is under the allowlist of ${allowlistName(list)}`;
+    ? `${container} has the ${egressLabel} label`
+    : `${container} is subject to the allowlist of ${allowlistName(list)}`;
 }
 
 /** Returns undefined if the entry is invalid. */
@@ -141,7 +141,7 @@ function parseDestination(text: string): AllowlistEntry | undefined {
  */
 export function assertNoOtherNetworks(name: string, list: AllowlistOwner, others: readonly string[]): void {
   if (others.length === 0) return;
-  const text = `${restrictionText(name, list)}, which weave cannot enforce on ${others.join(" and ")}. Use only networks with the driver weave`;
+  const text = `${restrictionText(name, list)}, which weave cannot enforce on ${others.join(" and ")}. Use only networks that have the weave driver`;
   throw apiError("NETWORK_REFUSED", text, { container: name });
 }
 
@@ -161,7 +161,9 @@ export function assertEnforceable(
   if (allowed?.length)
     throw refusal("so it cannot send from additional addresses. Remove weave.allow-address or --allow-address");
   if (!hasDns && list.entries.some((entry) => "name" in entry))
-    throw refusal("whose names need weave's DNS server. Launch the router without --no-dns, or list only addresses");
+    throw refusal(
+      "whose name entries require weave's DNS server. Launch the router without --no-dns, or list only addresses",
+    );
 }
 
 /** Refuses an entry that names service addresses. @throws NETWORK_REFUSED */
@@ -169,7 +171,7 @@ export function assertOutsideServiceRange(list: AppliedAllowlist, serviceRange: 
   const serviceAddresses = IpSet.of([serviceRange]);
   for (const entry of list.entries)
     if ("network" in entry && serviceAddresses.covers(entry.network)) {
-      const text = `the entry ${entry.network} in the allowlist of ${allowlistName(list)} is in the service range. It would allow nothing, because lists apply to the replica's own address. List the service's name`;
+      const text = `entry ${entry.network} in the allowlist of ${allowlistName(list)} is in the service range. It would have no effect, because allowlists match the replica's own address. Use the service name instead`;
       throw apiError("NETWORK_REFUSED", text, { [list.scope === "container" ? "container" : "network"]: list.name });
     }
 }
@@ -183,6 +185,6 @@ export function assertNetworkLabelIsValid(network: string, label: string | undef
   if (label === undefined) return;
   allowlistInLabel(label);
   if (network !== defaultNetworkName) return;
-  const text = `${egressLabel} has no effect on the network ${network}, which all hosts share. Set it on a separate network, or on each container`;
+  const text = `${egressLabel} has no effect on network ${network}, which is shared by all hosts. Set it on a separate network or on each container`;
   throw apiError("API_REQUEST_INVALID", text, { field: egressLabel });
 }

@@ -64,7 +64,7 @@ export async function interfaceToChange(
   const isOfDocker = ({ runtime }: Attachment) => runtime?.kind === "docker";
   const refusal = (text: string) => apiError("NETWORK_REFUSED", text, { network: network.name });
   if (all.some(({ attachment }) => isClosed(attachment)))
-    throw refusal(`the labels of ${container.name} are not known yet. See weave status, and try again`);
+    throw refusal(`the labels of ${container.name} are not known yet. Check weave status and try again`);
   // A second interface on the network is created only on request, and never beside Docker's interface, because replies
   // could leave by the wrong one.
   const isOwn = request.interface !== undefined || present.some(({ name }) => name === interfaceFor(network));
@@ -78,21 +78,19 @@ export async function interfaceToChange(
   const sharedRow = all.find(({ attachment }) => isOfAnother(attachment) && isOfRuntime(attachment))?.attachment;
   if (sharedRow !== undefined) {
     const { name } = sharedRow;
-    const text = `${container.name} shares the network of ${name}, which is attached already. Attach ${name} instead`;
+    const text = `${container.name} shares the network namespace of ${name}, which is already attached. Attach ${name} instead`;
     throw hostError("HOST_INTERFACE_TAKEN", text, { container: container.id, attachedAs: name });
   }
   if (found === undefined) return undefined;
 
   const { attachment, name } = found;
-  const isOnIt = `${container.name} is on the network ${network.name} already, by its interface ${name}`;
+  const isOnIt = `${container.name} is already on network ${network.name} through interface ${name}`;
   if (request.addresses?.length)
     throw refusal(
       `${isOnIt}. To choose its address, use ${isOfDocker(attachment) ? "docker run --ip" : `--interface ${name}`}`,
     );
   if (request.mtu !== undefined || (request.interface ?? name) !== name || request.names?.length === 0)
-    throw refusal(
-      `${isOnIt}, and its runtime decides about the interface and its names. Omit --interface and --no-dns`,
-    );
+    throw refusal(`${isOnIt}, and its runtime controls the interface and its DNS names. Omit --interface and --no-dns`);
   if (isOfRuntime(attachment)) return { row: attachment, container };
   // A container that CNI attached takes its labels from the CNI configuration, so ignore those of its runtime.
   return { row: attachment, container: { ...container, id: attachment.containerId, labels: undefined } };

@@ -25,7 +25,7 @@ export async function idMeant(
   const resolved = await platform.resolveContainer(text);
   if (ids.includes(resolved.id)) return resolved.id;
   if (attached.some((row) => dockerPartOf(row)?.container === resolved.id)) {
-    const reason = `Docker connected ${text} to the mesh. Use docker network disconnect`;
+    const reason = `${text} was connected to the mesh by Docker. Use docker network disconnect instead`;
     throw apiError("DETACH_REFUSED", reason, { container: resolved.id });
   }
   return resolved.id;

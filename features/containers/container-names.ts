@@ -62,12 +62,15 @@ export class ContainerNames {
   /** Returns the names from the labels `weave.name` and `weave.service`, or their flags. @throws NAME_INVALID */
   ofSettings({ names = [], services = [] }: NameSettings): readonly RowName[] {
     const wildcard = services.find((text) => text.startsWith("*"));
-    if (wildcard !== undefined) throw invalid(wildcard, "a service cannot be a wildcard. Use a name such as web");
+    if (wildcard !== undefined) throw invalid(wildcard, "a service name cannot be a wildcard. Use a name such as web");
     const reserved = services.find((text) =>
       /^tasks\.[^.]+\.?$/.test(text.toLowerCase().replace(`.${this.domain}`, "")),
     );
     if (reserved !== undefined)
-      throw invalid(reserved, "tasks.NAME lists the replicas of NAME. Use another name for the service, such as web");
+      throw invalid(
+        reserved,
+        "tasks.NAME is reserved for listing the replicas of NAME. Use a different service name, such as web",
+      );
     const alias = (text: string): RowName => ({
       name: checkedName(text, this.domain),
       source: "settings",
@@ -109,7 +112,7 @@ export class ContainerNames {
   async add(owner: string, name: RowName): Promise<void> {
     const rows = this.rowsOf(owner);
     if (rows.length === 0 && !owner.startsWith(hostsPrefix))
-      throw apiError("CONTAINER_UNKNOWN", `${owner} has no address on the mesh; weave attach gives it one`, {
+      throw apiError("CONTAINER_UNKNOWN", `${owner} has no mesh address; run weave attach to give it one`, {
         container: owner,
       });
     // Store the name in the row of the interface that has its address, so that the name is removed with that interface.
@@ -183,7 +186,7 @@ export function withName(names: readonly RowName[], added: RowName): readonly Ro
   const same = names.find(isSame);
   const services = { ...same?.services, ...added.services };
   if (Object.keys(services).length > servicesMax)
-    throw invalid(added.name, `a name has at most ${servicesMax} services`);
+    throw invalid(added.name, `a name can have at most ${servicesMax} services`);
   const addresses = [...new Set([same, added].flatMap((entry) => entry?.given?.addresses ?? []))];
   const merged = { ...added, services, given: added.given && { network: added.given.network, addresses } };
   return same === undefined ? [...names, merged] : names.map((entry) => (entry === same ? merged : entry));

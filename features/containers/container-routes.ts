@@ -12,7 +12,7 @@ import { defaultNetworkName } from "../networks/network.ts";
 /** Refuses invalid routes, and any route on a separate network. @throws ROUTE_INVALID, ROUTE_REFUSED */
 export function checkRoutes(routes: readonly string[] | undefined, network: string): void {
   if (routes !== undefined && network !== defaultNetworkName) {
-    const reason = `the network ${network} has no routes. Use --route with the default network`;
+    const reason = `network ${network} does not support routes. Use --route with the default network`;
     throw apiError("ROUTE_REFUSED", reason, { network });
   }
   routes?.forEach(destinationsOf);
@@ -20,7 +20,7 @@ export function checkRoutes(routes: readonly string[] | undefined, network: stri
 
 /** Returns the error for a container that has `weave.route` and is only on separate networks. */
 export function routesNeedDefaultNetwork(container: string, kind: "label" | "annotation" = "label"): Error {
-  const reason = `${container} has the ${kind} weave.route, but only the network ${defaultNetworkName} has routes. Put it on that network, or remove the ${kind}`;
+  const reason = `${container} has the weave.route ${kind}, but only network ${defaultNetworkName} supports routes. Attach it to that network, or remove the ${kind}`;
   return apiError("ROUTE_REFUSED", reason, { container });
 }
 
@@ -30,9 +30,12 @@ export function routesNeedDefaultNetwork(container: string, kind: "label" | "ann
  */
 export function podRoutesOf(annotation: string | undefined, isRouted: boolean): readonly string[] | undefined {
   const texts = annotation?.match(/[^\s,]+/g) ?? [];
-  const where = "the annotation weave.route";
+  const where = "the weave.route annotation";
   if ((annotation?.length ?? 0) > routeLengthMax)
-    throw apiError("ROUTE_INVALID", `${where} has more than ${routeLengthMax} characters. Name larger networks`);
+    throw apiError(
+      "ROUTE_INVALID",
+      `${where} is longer than ${routeLengthMax} characters. Use fewer, larger address ranges`,
+    );
   if (texts.length === 0) return undefined;
   if (isRouted) throw apiError("ROUTE_REFUSED", `${where} has no effect in a routed mesh. Remove it`);
   return [...new Set(texts.map((text) => formatCidr(networkOf(text, `${JSON.stringify(text)} in ${where}`))))];
@@ -50,6 +53,6 @@ export function destinationsOf(text: string): readonly string[] {
 function networkOf(text: string, subject: string): Cidr {
   const network = parseCidr(text === "default" ? "0.0.0.0/0" : text);
   if (network !== undefined) return network;
-  const reason = `${subject} is not a valid IPv4 network. Use a form such as 192.168.5.0/24, or default`;
+  const reason = `${subject} is not a valid IPv4 range. Use CIDR notation such as 192.168.5.0/24, or default`;
   throw apiError("ROUTE_INVALID", reason, { network: text });
 }

@@ -66,7 +66,7 @@ export interface ContainersDeps extends FeatureContext {
 /** The minimum time between two searches for interfaces that no longer exist. */
 const vanishedPauseMs: Millis = 2_000;
 const sweepEveryMs: Millis = 20_000;
-const idleRoutes = "its routes have no effect, because it is not on the network weave";
+const idleRoutes = "its routes have no effect, because it is not on the weave network";
 
 export class Containers implements Feature {
   readonly name = "containers";
@@ -281,7 +281,7 @@ export class Containers implements Feature {
     const names = withNames({ names: withNames(before, "runtime", own) }, "settings", aliases);
     const name = own[0]?.name;
     if (name === undefined || `${name}.`.startsWith(`${container.name.toLowerCase()}.`)) return { names, warnings: [] };
-    const warning = `${container.name} is not a valid DNS name: the container is found as ${name}; --name NAME gives it another name`;
+    const warning = `${container.name} is not a valid DNS name, so the container resolves as ${name}; use --name NAME to choose a different name`;
     return { names, warnings: [warning] };
   }
 
@@ -344,7 +344,7 @@ export class Containers implements Feature {
     const network = networkName === undefined ? undefined : networks.get(networkName);
     const id = text.startsWith(hostsPrefix) ? text : await idMeant(this.#platform, text, this.#table.all(), ipam());
     if (id.startsWith(hostsPrefix)) {
-      const reason = `${id} is this host, not a container; weave hide removes its addresses`;
+      const reason = `${id} is this host, not a container; run weave hide to remove its addresses`;
       throw apiError("EXPOSE_REFUSED", reason, { container: id });
     }
     const isMeant = (owner: AddressOwner) => {
@@ -360,10 +360,14 @@ export class Containers implements Feature {
       const names = new Set(owners.map((owner) => owner.interface));
       // Report an unknown interface name. Otherwise a typo would look like success while the container stays attached.
       if (names.size === 0 && interfaceName !== undefined && this.#table.ofContainer({ containerId: id }).length > 0)
-        throw apiError("CONTAINER_UNKNOWN", `${text} has no interface ${interfaceName} here; weave ps lists them`, {
-          container: text,
-          interface: interfaceName,
-        });
+        throw apiError(
+          "CONTAINER_UNKNOWN",
+          `${text} has no interface ${interfaceName} on this host; run weave ps to list its interfaces`,
+          {
+            container: text,
+            interface: interfaceName,
+          },
+        );
       for (const name of names) await this.leave({ container: id, interface: name });
       if (names.size > 0 && this.#table.ofContainer({ containerId: id }).length === 0) this.stored.removed(id);
       const released = owned.flatMap(({ addresses }) => addresses.map(formatCidr));

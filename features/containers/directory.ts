@@ -111,7 +111,7 @@ export class Directory {
     deps.watchValues((names) => this.#readPages(names));
     deps.revisions.members.watch(() => this.#readMembers());
     this.#ownersCheck = deps.controllers.add({
-      name: "the directory of containers",
+      name: "the container directory",
       warningKind: "containers",
       inputs: { owners: deps.revisions.owners },
       apply: () => this.#readOwners(),

@@ -70,9 +70,12 @@ export function isService(text: string): boolean {
 export function checkedName(text: string, domain: string): string {
   const name = normalizeDnsName(text);
   if (text === "*" || name === `*.${domain}`)
-    throw invalid(text, "it would answer for every name, also outside the mesh. Use a name below one of yours: *.apps");
+    throw invalid(
+      text,
+      "it would match every name, including names outside the mesh. Use a wildcard under one of your own names, such as *.apps",
+    );
   if (name === undefined)
-    throw invalid(text, "a name has at most 16 labels, each of at most 63 letters, digits and hyphens");
+    throw invalid(text, "a name can have up to 16 labels, each with up to 63 letters, digits and hyphens");
   if (name.endsWith(`.${domain}`)) return name;
   if (!name.replace(/^\*\./, "").includes(".")) return `${name}.${domain}`;
   throw invalid(text, `the mesh's domain is ${domain}. Use ${name}.${domain}`);

@@ -46,7 +46,7 @@ export class FloatingAddresses {
     this.#deps = deps;
     const { ipam, owners, members } = deps.revisions;
     this.#controller = deps.controllers.add({
-      name: "the floating addresses of --allow-address",
+      name: "the floating addresses allowed by --allow-address",
       warningKind: "addresses",
       inputs: {
         wanted: derived({ rows: rowsOf(deps.endpoints), owners }, () => this.#wanted(), areSameItems),
@@ -84,7 +84,7 @@ export class FloatingAddresses {
         if (outside !== undefined) throw apiError("NETWORK_REFUSED", outside.message);
       }
       if (new Set([...this.#wanted(), ...own]).size > floatingMax) {
-        const text = `this host's containers would have more than ${floatingMax} floating addresses. Allow fewer`;
+        const text = `containers on this host would have more than ${floatingMax} floating addresses. Allow fewer addresses`;
         throw apiError("API_REQUEST_INVALID", text, { field: "allowedAddresses" });
       }
       await this.#reserve(own, signal);
@@ -189,6 +189,6 @@ export function routingWarnings(container: Pick<Container, "allowed">, ipam: Ipa
     .filter(({ start, end }) => end - start > 1)
     .map(
       ({ start, end }) =>
-        `other hosts accept this container's packets from ${formatIpv4(start)} to ${formatIpv4(end - 1)} only after an admin has run weave route approve HOST CIDR`,
+        `other hosts will not accept this container's packets from the range ${formatIpv4(start)} to ${formatIpv4(end - 1)} until an admin runs weave route approve HOST CIDR`,
     );
 }

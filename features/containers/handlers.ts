@@ -49,7 +49,7 @@ async function attach(
   if (wrong !== undefined)
     throw apiError(
       "API_REQUEST_INVALID",
-      `allowedAddresses must be addresses, networks without host bits, or MAC addresses, not ${JSON.stringify(wrong)}`,
+      `allowedAddresses must contain IP addresses, address ranges without host bits, or MAC addresses, not ${JSON.stringify(wrong)}`,
       { field: "allowedAddresses" },
     );
   const attached = await containers.attach(request, signal);

@@ -183,7 +183,7 @@ export class HostRecord {
   /** Reports the entries that exceed a limit. */
   warnings(): readonly string[] {
     return exceededLimitsOf(this.#shared()).map(
-      (reason) => `other hosts do not learn all names and labels of this host's containers: ${reason}`,
+      (reason) => `some names and labels of this host's containers are not shared with other hosts: ${reason}`,
     );
   }
 
@@ -299,11 +299,11 @@ function exceededLimitsOf(entries: readonly RecordEntry[]): readonly string[] {
   const items = entries.reduce((sum, entry) => sum + itemsOf(entry), 0);
   if (items > itemsOfHostMax)
     reasons.push(
-      `this host has ${items} containers, added DNS names, addresses and MACs together, and the limit is ${itemsOfHostMax}. Remove stopped containers or names`,
+      `this host has a total of ${items} containers, added DNS names, IP addresses and MAC addresses, but the limit is ${itemsOfHostMax}. Remove stopped containers or unused names`,
     );
   for (const { name, id } of surplusInterfaces(entries))
     reasons.push(
-      `${name ?? id} has more than ${addressesOfContainerMax} addresses and DNS servers on all its interfaces together. Detach it from some networks`,
+      `${name ?? id} has more than ${addressesOfContainerMax} addresses and DNS servers across all its interfaces. Detach it from some networks`,
     );
   return [...new Set(reasons)];
 }

@@ -24,7 +24,7 @@ export interface NamespaceHolder {
 
 /** The end of a warning about a container of which only the labels are known. */
 export const unknownNetworkReason =
-  "without an interface of its own on a network with the driver weave. Create such a container with --network weave";
+  "without its own interface on a network that uses the weave driver. Create the container with --network weave";
 
 /** podman's network modes that reach the outside without any of its networks. */
 const modesWithoutNetwork = /^(ns:|slirp4netns|pasta)/;
@@ -44,11 +44,11 @@ export function unenforcedReason(container: ExaminedContainer, holder?: Namespac
   }
   if (networkHolder !== undefined || modesWithoutNetwork.test(mode)) return unknownNetworkReason;
   if (isOnWeave) return undefined;
-  const remedy = "Create such a container with --network weave";
-  if (mode === "host") return `on the host's network. ${remedy}`;
+  const remedy = "Create the container with --network weave";
+  if (mode === "host") return `on the host network. ${remedy}`;
   const networks = container.networks.map(({ network }) => network).filter((network) => network !== "none");
   if (networks.length === 0) return undefined;
-  return `on the network ${networks.join(" or ")}, whose driver is not weave. ${remedy}`;
+  return `on network ${networks.join(" or ")}, which does not use the weave driver. ${remedy}`;
 }
 
 /** The usual paths of the sockets through which a program can start containers as root. */
@@ -67,14 +67,14 @@ export function bypassWarnings(
   const proxy = container.proxies.find((setting) => allowlists.every((allowlist) => allows(allowlist, setting)));
   if (proxy !== undefined)
     bypasses.push(
-      `the list allows its proxy ${proxy.host} (${proxy.variable}), so it can reach every site that the proxy serves. Restrict the sites in the proxy, or remove the proxy from the list`,
+      `the allowlist includes its proxy ${proxy.host} (${proxy.variable}), so it can reach every site that the proxy serves. Restrict the sites in the proxy, or remove the proxy from the allowlist`,
     );
   // podman has no resolver inside the container.
   if (runtime === "docker" && container.mayChangeRules)
     bypasses.push(
-      "can unblock Docker's resolver and send data in DNS queries. Create it without --privileged and without the capability NET_ADMIN",
+      "can unblock Docker's resolver and leak data through DNS queries. Recreate it without --privileged and without the NET_ADMIN capability",
     );
-  return bypasses.map((bypass) => `the container ${container.name} has an egress allowlist, but ${bypass}`);
+  return bypasses.map((bypass) => `container ${container.name} has an egress allowlist, but ${bypass}`);
 }
 
 /** A read-only mount is no safer, because it does not prevent connections to a socket. */
@@ -86,7 +86,7 @@ function mountBypass(source: string, paths: Pick<RunPaths, "socket" | "discovery
   if (hasSocketName || runtimeSockets.some(isMounted))
     return `mounts ${source}, so it can start unrestricted containers through the runtime's socket. Remove the mount, even if it is read-only`;
   if (isMounted(paths.socket))
-    return `mounts ${source}, so it can edit its own list through the router's socket. Remove the mount, even if it is read-only`;
+    return `mounts ${source}, so it can edit its own allowlist through the router's socket. Remove the mount, even if it is read-only`;
   return undefined;
 }
 

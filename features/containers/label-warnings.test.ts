@@ -36,7 +36,7 @@ test("the warning about a removed container outlasts the router, and ends after 
   host.launch().started("docker", { id: "1", name: "job", atMs: host.nowMs }, undefined);
   host.nowMs += reportKeptMs - 1;
   const warnings = host.launch();
-  expect(warnings.warnings()).toEqual([expect.stringMatching(/^the container job ran .* 2027-01-05 09:30 UTC$/)]);
+  expect(warnings.warnings()).toEqual([expect.stringMatching(/^container job ran .* 2027-01-05 09:30 UTC$/)]);
   host.nowMs += 1;
   expect(warnings.warnings()).toEqual([]);
 });
@@ -48,8 +48,8 @@ test("of many jobs the log has all, and the status names the latest and says tha
     warnings.started("docker", { id: `${job}`, name: `job${job}`, atMs: host.nowMs }, undefined);
   expect(host.events).toHaveLength(reportsMax + 50);
   expect(warnings.warnings()).toEqual([
-    expect.stringMatching(/^the containers job150, job149, job148, job147, job146 and 95 more ran /),
-    expect.stringContaining("only the latest 100"),
+    expect.stringMatching(/^containers job150, job149, job148, job147, job146 and 95 more ran /),
+    expect.stringContaining("only the 100 most recent"),
   ]);
 });
 

@@ -139,7 +139,7 @@ export class LabelWarnings implements Feature {
   /** Takes all networks of a runtime on which the label has no effect, and logs the new ones. */
   setStrayNetworks(runtime: FollowedRuntime, networks: readonly StrayNetwork[]): void {
     const findings = networks.map(({ id, name, driver }): Finding => {
-      const reason = `with the driver ${driver}. Create such a network with the driver weave`;
+      const reason = `with the ${driver} driver. Create the network with the weave driver`;
       return { id, name, kind: "network", reason };
     });
     this.#networks.set(runtime, findings);
@@ -166,7 +166,7 @@ export class LabelWarnings implements Feature {
       }),
     );
     const reports = this.#keptReports();
-    const overflow = `only the latest ${reportsMax} containers and networks whose label ${egressLabel} had no effect are listed. The router's log has all of them, as the event egress-not-enforced`;
+    const overflow = `only the ${reportsMax} most recent containers and networks whose ${egressLabel} label had no effect are listed. To see all of them, search the router's log for egress-not-enforced`;
     return [
       ...networks.map(unenforcedWarning),
       ...current,
@@ -241,7 +241,7 @@ export class LabelWarnings implements Feature {
 }
 
 function unenforcedWarning({ kind, name, reason }: Finding): string {
-  return `the ${kind} ${name} has the label ${egressLabel}, which has no effect ${reason}`;
+  return `${kind} ${name} has the ${egressLabel} label, which has no effect ${reason}`;
 }
 
 /** Returns one warning for all reports with the same reason, because a CI runner repeats its mistake for each job. */
@@ -250,9 +250,9 @@ function pastWarnings(reports: readonly Report[]): readonly string[] {
   return Array.from(groups.values(), (alike) => {
     const { kind, reason, atMs } = alike[0] as Report;
     const names = [...new Set(alike.map(({ name }) => name))];
-    const subject = `the ${kind}${names.length > 1 ? "s" : ""} ${abridged(names, namesShown)}`;
+    const subject = `${kind}${names.length > 1 ? "s" : ""} ${abridged(names, namesShown)}`;
     const verb = kind === "container" ? "ran with" : "had";
     const end = new Date(atMs + reportKeptMs).toISOString().replace(/T(\d\d:\d\d).*/, " $1 UTC");
-    return `${subject} ${verb} the label ${egressLabel}, which has no effect ${reason}. This warning ends at ${end}`;
+    return `${subject} ${verb} the ${egressLabel} label, which has no effect ${reason}. This warning expires at ${end}`;
   });
 }

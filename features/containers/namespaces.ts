@@ -75,7 +75,8 @@ interface Visit {
   readonly entered: Entered | undefined;
 }
 
-const hiddenText = "the router sees no process and no file of the container's network namespace. Restart the container";
+const hiddenText =
+  "the router cannot find a process or file for the container's network namespace. Restart the container";
 
 /**
  * Stored in place of a plan when the router does not know which state of a feature a namespace has. It forces a
@@ -178,7 +179,7 @@ export class Namespaces implements Feature {
     const failures: { readonly owner: NamespaceOwner; readonly text: string }[] = [];
     for (const owner of this.#owners) {
       const refusal = this.#isOutdated(owner, visit.rows) ? await this.#write(owner, visit) : undefined;
-      if (refusal) failures.push({ owner, text: `cannot set ${owner.name} in the container ${row.name}: ${refusal}` });
+      if (refusal) failures.push({ owner, text: `cannot set ${owner.name} in container ${row.name}: ${refusal}` });
     }
     const fatal = failures.find(({ owner }) => owner.isRequiredBy?.(row));
     if (fatal !== undefined) throw hostError("HOST_NETLINK_REFUSED", fatal.text, { container: row.name });
@@ -346,7 +347,7 @@ export class Namespaces implements Feature {
 export function containerInterfaceOf({ interfaces }: Entered, port: string): InterfaceIn<EndpointRow> {
   const found = interfaces.get(port);
   if (found === undefined)
-    throw new Error("an interface of weave is down there. Bring the interface up, or restart the container");
+    throw new Error("a weave interface in the container is down. Bring the interface up, or restart the container");
   return found;
 }
 

@@ -42,7 +42,7 @@ export function assertOutsideOthers(own: Network, requested: AddressRequest, sep
 /** Refuses to attach an existing interface to a different network. @throws NETWORK_REFUSED */
 export function assertSameNetwork(existing: Attachment, { name, number }: Network): void {
   if (existing.network === number) return;
-  const text = `cannot attach ${existing.containerId} to network ${name}: its interface ${existing.interface} is on another network. Name that one with --network, or use another --interface`;
+  const text = `cannot attach ${existing.containerId} to network ${name}: its interface ${existing.interface} is on a different network. Specify that network with --network, or use a different --interface`;
   throw apiError("NETWORK_REFUSED", text, { network: name });
 }
 

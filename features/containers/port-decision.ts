@@ -32,8 +32,8 @@ export const portModel: Model = {
 /** A host publishes a container only once its port is open, so missing facts mean an open port. */
 function closedPort(snapshot: Snapshot, { host }: Hop, side: Side): Denial | undefined {
   if (!("endpoint" in side) || !interfaceFactsOf(snapshot, side.endpoint)?.isClosed) return undefined;
-  const sentence = `${side.endpoint.name} is cut off until its runtime has reported its labels`;
-  return denied("labels_unknown", host, sentence, `If that lasts, run weave status on ${host.name}`);
+  const sentence = `${side.endpoint.name} is blocked until its runtime reports its labels`;
+  return denied("labels_unknown", host, sentence, `If this persists, run weave status on ${host.name}`);
 }
 
 function foreignSource(snapshot: Snapshot, { host, entry, original: { source } }: Hop): Stop | undefined {
@@ -49,13 +49,13 @@ function foreignSource(snapshot: Snapshot, { host, entry, original: { source } }
   const own = [...endpoint.addresses, ...(endpoint.floating ?? [])];
   if (endpoint.isRecorded || (entry.kind === "container" && own.includes(source))) return undefined;
   const facts = interfaceFactsOf(snapshot, endpoint);
-  if (facts === undefined) return missingFacts(host, `the addresses that ${endpoint.name} may use`);
+  if (facts === undefined) return missingFacts(host, `the addresses that ${endpoint.name} is allowed to use`);
   if (isAllowed(entry.kind === "egress" ? facts.egressAddresses : facts.allowed, source)) return undefined;
   const remedy =
     entry.kind === "egress" || prefixContains(linkLocalIpv6, source)
       ? undefined
-      : `Give it the label weave.allow-address=${source}`;
-  return denied("spoofed", host, `${endpoint.name} may not send from ${source}`, remedy);
+      : `Add the label weave.allow-address=${source} to the container`;
+  return denied("spoofed", host, `${endpoint.name} is not allowed to send from ${source}`, remedy);
 }
 
 /** A container may answer DHCP clients only in a whole network that `--allow-address` has granted to it. */
@@ -63,21 +63,21 @@ function dhcpReply(snapshot: Snapshot, { host, entry, original }: Hop): Stop | u
   const { protocol, port, destination } = original;
   if (!("endpoint" in entry) || protocol !== "udp" || port !== dhcpClientPorts[familyOf(destination)]) return undefined;
   const facts = interfaceFactsOf(snapshot, entry.endpoint);
-  if (facts === undefined) return missingFacts(host, `the addresses that ${entry.endpoint.name} may use`);
+  if (facts === undefined) return missingFacts(host, `the addresses that ${entry.endpoint.name} is allowed to use`);
   const networks = entry.kind === "container" ? facts.allowed.filter((text) => text.includes("/")) : [];
   if (isAllowed(networks, destination)) return undefined;
-  return denied("spoofed", host, `${entry.endpoint.name} may not act as a DHCP server`);
+  return denied("spoofed", host, `${entry.endpoint.name} is not allowed to act as a DHCP server`);
 }
 
 function localDestination(hop: Hop): Denial | undefined {
   const { host, entry, original } = hop;
   const { destination, protocol, port } = original;
   if (networkAtSide(entry) !== undefined && isLoopback(destination))
-    return denied("local_only", host, `the mesh cannot reach the loopback addresses of ${host.name}`);
+    return denied("local_only", host, `the loopback addresses of ${host.name} are not reachable from the mesh`);
   if (destination !== linkLocalAddress || entry.kind === "host") return undefined;
   const isQuery = (protocol === "tcp" || protocol === "udp") && port === dnsPort;
   if (isQuery && (entry.kind === "container" || isFromRuntimeBridge(hop))) return undefined;
-  return denied("local_only", host, `${linkLocalAddress} only answers DNS queries of its own host's containers`);
+  return denied("local_only", host, `${linkLocalAddress} accepts only DNS queries from containers on the same host`);
 }
 
 /** The rules of datapath/kernel/fast-path-rules.ts and router/network/own-traffic.ts for the routers' own ports. */
@@ -92,5 +92,5 @@ function routersPort(snapshot: Snapshot, hop: Hop): Denial | undefined {
   const isTunnelInTunnel = entry.kind === "host" && networkAtSide(exit) !== undefined;
   const isMasqueraded = isFromRuntimeBridge(hop) && exit.kind === "outside";
   if (!((isOfRouters && leavesBridge) || (isVxlan && (isTunnelInTunnel || isMasqueraded)))) return undefined;
-  return denied("loop", host, `port ${port} is reserved for weave's routers`, "Use another port");
+  return denied("loop", host, `port ${port} is reserved for weave routers`, "Use a different port");
 }

@@ -84,7 +84,7 @@ const singlePages = { first: 1_000_000, count: 512 };
  */
 function tooMany(what: string, remedy: string) {
   return ({ received, requirement }: { readonly received: string; readonly requirement: number }) =>
-    `has ${received} ${what}, and the limit is ${requirement}. ${remedy}`;
+    `has ${received} ${what}, but the limit is ${requirement}. ${remedy}`;
 }
 
 type ListSchema = <Item>(
@@ -101,12 +101,15 @@ const Name = v.object({
   services: v.optional(
     v.pipe(
       v.record(textThat(isService), wholeNumber(1, 65_535)),
-      v.maxEntries(servicesMax, tooMany("services under one DNS name", "Remove some")),
+      v.maxEntries(servicesMax, tooMany("services under one DNS name", "Remove some of them")),
     ),
   ),
 });
 const labelsWith = (isValue: (text: string) => boolean): v.GenericSchema<unknown, Labels> =>
-  v.pipe(mapOf(textThat(isLabelKey), textThat(isValue)), v.maxEntries(itemsMax, tooMany("labels", "Remove some")));
+  v.pipe(
+    mapOf(textThat(isLabelKey), textThat(isValue)),
+    v.maxEntries(itemsMax, tooMany("labels", "Remove some of them")),
+  );
 const Address = textThat((text) => parseIp(text) === text);
 const PrintableName = textThat((name) => isPrintable(name, nameBytesMax));
 const LabelledSchema = v.object({
@@ -118,7 +121,7 @@ const Port = v.object({
   protocol: v.picklist(["TCP", "UDP", "SCTP"]),
   port: wholeNumber(1, 65_535),
 });
-const fewerAllowed = "Give --allow-address fewer values";
+const fewerAllowed = "Pass fewer values to --allow-address";
 const entrySchema = (listOf: ListSchema) =>
   v.object({
     /**
@@ -143,7 +146,7 @@ const entrySchema = (listOf: ListSchema) =>
     /** IPv4 and IPv6, without prefix lengths. */
     addresses: v.pipe(
       v.array(Address),
-      v.maxLength(addressesMax, tooMany("addresses on one interface or DNS name", "Remove some")),
+      v.maxLength(addressesMax, tooMany("addresses on one interface or DNS name", "Remove some of them")),
     ),
     /**
      * The MACs that the container may send from, except the MAC derived from its address. Ports that bridge a physical
@@ -162,7 +165,7 @@ const entrySchema = (listOf: ListSchema) =>
       v.object({
         ...LabelledSchema.entries,
         namespaceLabels: labelsWith(isLabelValue),
-        ports: listOf(Port, tooMany("named ports", "Name fewer ports")),
+        ports: listOf(Port, tooMany("named ports", "Use fewer named ports")),
       }),
     ),
     isUnhealthy: v.optional(v.boolean()),
@@ -178,19 +181,25 @@ const entrySchema = (listOf: ListSchema) =>
      * of features/publish.
      */
     returnRoutes: v.optional(
-      listOf(PrintableName, tooMany("return routes for published ports", "Publish ranges in place of single ports")),
+      listOf(
+        PrintableName,
+        tooMany("return routes for published ports", "Publish port ranges instead of individual ports"),
+      ),
     ),
     /** The container's published ports at which no program listens, such as `80/tcp`. They are only for display. */
-    closedPorts: v.optional(listOf(PrintableName, tooMany("closed ports that are published", "Publish fewer ports"))),
+    closedPorts: v.optional(listOf(PrintableName, tooMany("published ports that are closed", "Publish fewer ports"))),
     /**
      * This field and the next two only let other hosts explain a container's policies. No firewall rule depends on
      * them.
      */
     floating: v.optional(listOf(Address, tooMany("floating addresses", fewerAllowed))),
     ownNetworks: v.optional(
-      listOf(v.object({ name: PrintableName, hasEgress: v.boolean() }), tooMany("other networks", "Disconnect some")),
+      listOf(
+        v.object({ name: PrintableName, hasEgress: v.boolean() }),
+        tooMany("other networks", "Disconnect it from some of them"),
+      ),
     ),
-    resolvers: v.optional(listOf(Address, tooMany("DNS servers", "Give --dns fewer values"))),
+    resolvers: v.optional(listOf(Address, tooMany("DNS servers", "Pass fewer values to --dns"))),
     /**
      * Whether containers may connect to the host. If so, DNS resolves the host's name, as an admin signed it, to these
      * addresses.
@@ -258,12 +267,12 @@ function schemaProblemOf(entry: RecordEntry): string | undefined {
   const issue = v.safeParse(WholeEntry, entry, { abortEarly: true }).issues?.[0];
   if (issue === undefined) return undefined;
   if (issue.type === "max_length" || issue.type === "max_entries") return issue.message;
-  return `has the value ${shown(issue.input)} in its ${String(issue.path?.[0].key)}, which other hosts do not accept. Change or remove the value`;
+  return `has the value ${shown(issue.input)} in its ${String(issue.path?.[0].key)} field, which other hosts would reject. Change or remove the value`;
 }
 
 function sizeProblemOf(entry: RecordEntry): string | undefined {
   if (bytesOf(entry) <= bytesMax) return undefined;
-  return `has ${Math.ceil(bytesOf(entry) / 1_024)} KiB of DNS names, labels and published ports, and the limit is ${bytesMax / 1_024} KiB. Remove some`;
+  return `has ${Math.ceil(bytesOf(entry) / 1_024)} KiB of DNS names, labels and published ports, but the limit is ${bytesMax / 1_024} KiB. Remove some of them`;
 }
 
 /**

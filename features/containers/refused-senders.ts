@@ -59,7 +59,7 @@ export function refusalsAmong(
           (isOwn(row, address) || row.egressInterface?.addresses.includes(address)),
       );
     const text = isOfOtherInterface
-      ? `container ${shown} sends from ${address} on the interface of another network, so this host drops these packets. Do not bind its program to that address`
+      ? `container ${shown} is sending from ${address} on an interface that belongs to a different network, so this host is dropping those packets. Do not bind the application to that address`
       : `container ${shown} ${textOf({ ...attachment, containerId: shown, networkName: networks.find(attachment.network)?.name }, { mac, address, isCutOff })}`;
     return [{ container, interface: name, mac, address, isCutOff, text }];
   });
@@ -72,11 +72,11 @@ function textOf(
   { mac, address, isCutOff }: Pick<SenderRefusal, "mac" | "address" | "isCutOff">,
 ): string {
   if (isCutOff)
-    return `sends from MAC ${mac} instead of ${attachment.mac}, so this host drops all its packets${remedy(attachment, mac)}`;
+    return `is sending from MAC address ${mac} instead of ${attachment.mac}, so this host is dropping all its packets${remedy(attachment, mac)}`;
   if (!isOwn(attachment, address))
-    return `sends from ${address}, which is not assigned to it, so this host drops these packets${remedy(attachment, address)}`;
+    return `is sending from ${address}, which is not assigned to it, so this host is dropping those packets${remedy(attachment, address)}`;
   const everything = familyOf(address) === "IPv6" ? "::/0" : "0.0.0.0/0";
-  return `sends packets that only a router or a DHCP server may send, and this host drops them${remedy(attachment, everything)}`;
+  return `is sending packets that only a router or DHCP server is allowed to send, so this host is dropping them${remedy(attachment, everything)}`;
 }
 
 function isOwn({ mac, addresses, ipv6 }: Attachment, address: string): boolean {
@@ -92,10 +92,10 @@ function remedy(
   wanted: string,
 ): string {
   const all = [...allowed, wanted];
-  const lead = ". If that is intended,";
+  const lead = ". If this is intentional,";
   if (startsClosed({ runtime })) return `${lead} give it the label weave.allow-address=${all.join(",")}`;
   if (runtime?.kind === "cni")
-    return `${lead} put "allowAddresses": ${JSON.stringify(all)} in its network's configuration`;
+    return `${lead} add "allowAddresses": ${JSON.stringify(all)} to its network configuration`;
   const where = network === defaultNetwork ? "" : ` --network ${networkName}`;
   const flag = where + (name === containerInterface ? "" : ` --interface ${name}`);
   return `${lead} run weave attach --allow-address ${all.join(" --allow-address ")}${flag} ${containerId}`;

@@ -89,7 +89,7 @@ export class RuntimeFollower {
     this.#hooks = hooks;
     this.#deps = deps;
     this.adapter = adapter;
-    this.#sweeps = new BackgroundJobs(`the containers of ${adapter.runtime}`);
+    this.#sweeps = new BackgroundJobs(`the ${adapter.runtime} containers`);
     deps.barrier.track(this.#sweeps);
   }
 
@@ -159,7 +159,7 @@ export class RuntimeFollower {
       const rows = this.#rowsOf(id, spec);
       const name = spec?.name ?? rows[0]?.name ?? id.slice(0, 12);
       const lost = rows.every(isClosed) ? "the mesh" : "one of its networks";
-      const state = rows.some(isClosed) ? `is cut off from ${lost}` : "does not have all of its settings";
+      const state = rows.some(isClosed) ? `is disconnected from ${lost}` : "is not fully configured";
       const subject = rows.length === 0 ? `cannot read the names of container ${name}` : `container ${name} ${state}`;
       return { isDone: false, problem: `${subject}: ${(error as Error).message}` };
     }
@@ -300,7 +300,7 @@ export class RuntimeFollower {
     } catch (error) {
       // A runtime that has stopped meanwhile is no problem. The next subscription lists its containers again.
       if (!this.adapter.isUp) return;
-      const reason = `cannot list the containers of ${runtime}, so their names may be outdated: ${(error as Error).message}`;
+      const reason = `cannot list ${runtime} containers, so their names may be out of date: ${(error as Error).message}`;
       if (reason !== this.#problem) this.#deps.event(event("warn", "containers-not-listed", { reason }));
       this.#problem = reason;
       this.#hasMissedEvents ||= hasMissedEvents;

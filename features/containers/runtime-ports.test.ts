@@ -68,7 +68,7 @@ test("only the ports of hosts on the path cost decisions, and too many ranges ar
     8079, 8080, 65_535,
   ]);
   expect(count).toBeLessThan(20);
-  await expect(rangesIn(publishing(base, home, many))).rejects.toThrow("Name a port");
+  await expect(rangesIn(publishing(base, home, many))).rejects.toThrow("Specify a port");
 });
 
 test.each([

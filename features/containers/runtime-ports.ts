@@ -88,8 +88,8 @@ const model: Model = {
     return denied(
       "isolated",
       host,
-      `the egress interface of ${exit.endpoint.name} accepts only connections from its host and to published ports`,
-      "Connect to the container's name or its address on the mesh, or publish the port",
+      `the egress interface of ${exit.endpoint.name} accepts only connections from its own host and connections to published ports`,
+      "Connect to the container's name or mesh address, or publish the port",
     );
   },
 

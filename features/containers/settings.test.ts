@@ -44,7 +44,7 @@ test("labels are the flags of weave attach, and a wrong one is refused", () => {
     },
   );
   expect(() => settingsOf({ "weave.routes": "default" })).toThrow("weave.route,");
-  expect(() => settingsOf({ "weave.route": "office" })).toThrow("not a valid IPv4 network");
+  expect(() => settingsOf({ "weave.route": "office" })).toThrow("not a valid IPv4 range");
   expect(() => settingsOf({ "weave.allow-address": "10.0.0.1/8" })).toThrow("without host bits");
   expect(() => settingsOf({ "weave.namespace": "Shop" })).toThrow("lowercase");
 });
@@ -63,6 +63,6 @@ test("weave.share-labels is true or false, and the labels that it shares must fi
   for (const value of ["", "yes", "1", "True"])
     expect(() => settingsOf({ "weave.share-labels": value })).toThrow("Use true or false");
   const ofImage = { large: "x".repeat(65_536) };
-  expect(() => settingsOf(sharing, { ...sharing, ...ofImage })).toThrow("65 KiB of labels, and the limit");
+  expect(() => settingsOf(sharing, { ...sharing, ...ofImage })).toThrow("65 KiB of labels, but the limit");
   expect(() => settingsOf({}, ofImage)).not.toThrow();
 });

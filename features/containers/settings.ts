@@ -58,9 +58,9 @@ export function settingsOf(labels: Readonly<Record<string, string>>, all = label
     throw invalid("weave.namespace", "up to 63 lowercase letters, digits and hyphens");
   const allowed = listAt("weave.allow-address");
   if (allowed?.some((text) => parseAllowedAddress(text) === undefined))
-    throw invalid("weave.allow-address", "addresses, networks without host bits, or MAC addresses");
+    throw invalid("weave.allow-address", "IP addresses, address ranges without host bits, or MAC addresses");
   const services = listAt("weave.service");
-  if (services?.length === 0) throw invalid("weave.service", "the service's name, such as weave.service=web");
+  if (services?.length === 0) throw invalid("weave.service", "a service name, as in weave.service=web");
   const routes = listAt("weave.route");
   routes?.forEach(destinationsOf);
   const destinations = labels[egressLabel];

@@ -74,12 +74,12 @@ export function optsIn(own: Labels, all: Labels): boolean {
   const bytes = jsonBytesOf(all);
   if (bytes <= labelBytesMax) return true;
   throw refusal(
-    `the container and its image have ${Math.ceil(bytes / 1_024)} KiB of labels, and the limit with ${shareLabel} is ${labelBytesMax / 1_024} KiB. Remove some labels`,
+    `the container and its image have ${Math.ceil(bytes / 1_024)} KiB of labels, but the limit with ${shareLabel} is ${labelBytesMax / 1_024} KiB. Remove some labels`,
   );
 }
 
 export function unsharedWarning(name: string): string {
-  return `the container ${name} has the label ${shareLabel}, but discovery cannot list it, because it has no interface of its own on a weave network. Connect it to one, or move its labels to the container or pod whose network it uses`;
+  return `container ${name} has the ${shareLabel} label, but discovery cannot list it because it does not have its own interface on a weave network. Connect it to a weave network, or move its labels to the container or pod whose network it shares`;
 }
 
 /** The keys that conventionally name a workload. The map and suggested policies need them. */

@@ -10,12 +10,12 @@ import { isWeaveLabel } from "../../host/runtimes/container-labels.ts";
 
 /** The places where a user can write a label, each as it is named in an error. */
 const places = {
-  container: "as a label of a container",
-  attach: "as a label of weave attach",
+  container: "as a container label",
+  attach: "as a weave attach label",
   cni: "in args.cni.labels",
-  podLabel: "as a label of a pod",
-  podAnnotation: "as an annotation of a pod",
-  network: "as a label of a network",
+  podLabel: "as a pod label",
+  podAnnotation: "as a pod annotation",
+  network: "as a network label",
 };
 export type LabelPlace = keyof typeof places;
 
@@ -23,12 +23,12 @@ const takesEffect = true;
 /** For each place, `takesEffect`, or else what the user should do instead. */
 type Uses = Readonly<Record<LabelPlace, typeof takesEffect | string>>;
 
-const labelEachContainer = "Create the network without it, and set it on each container";
-const useNetworkPolicy = "Remove it, and restrict the pod with a NetworkPolicy";
-const useOwnNamespace = "Remove it, and create the pod in that Kubernetes namespace";
-const useService = "Remove it, and name the pod with a Service";
-const useAllowAddresses = "Remove it, and set allowAddresses in the CNI configuration";
-const useKubernetesDiscovery = "Remove it, and let the proxy find the pod through the Kubernetes API";
+const labelEachContainer = "Create the network without this label, and set it on each container instead";
+const useNetworkPolicy = "Remove it and restrict the pod with a NetworkPolicy";
+const useOwnNamespace = "Remove it and create the pod in that Kubernetes namespace";
+const useService = "Remove it and use a Service to give the pod a name";
+const useAllowAddresses = "Remove it and set allowAddresses in the CNI configuration";
+const useKubernetesDiscovery = "Remove it and let the proxy discover the pod through the Kubernetes API";
 const setByWeave = "Remove it, because weave sets this label itself";
 const reserved: Uses = {
   container: setByWeave,
@@ -42,48 +42,48 @@ const reserved: Uses = {
 export const weaveLabels = {
   "weave.namespace": {
     container: takesEffect,
-    attach: "Use --namespace instead, or the API's field namespace",
-    cni: "Remove it, and set K8S_POD_NAMESPACE in CNI_ARGS",
+    attach: "Use --namespace instead, or the namespace field in the API",
+    cni: "Remove it and set K8S_POD_NAMESPACE in CNI_ARGS",
     podLabel: useOwnNamespace,
     podAnnotation: useOwnNamespace,
     network: labelEachContainer,
   },
   "weave.name": {
     container: takesEffect,
-    attach: "Use --name instead, or the API's field names",
-    cni: "Remove it, and name the container with weave dns add",
+    attach: "Use --name instead, or the names field in the API",
+    cni: "Remove it and name the container with weave dns add",
     podLabel: useService,
     podAnnotation: useService,
     network: labelEachContainer,
   },
   "weave.service": {
     container: takesEffect,
-    attach: "Use --service instead, or the API's field services",
-    cni: "Remove it, and run weave attach --service NAME CONTAINER",
+    attach: "Use --service instead, or the services field in the API",
+    cni: "Remove it and run weave attach --service NAME CONTAINER",
     podLabel: useService,
     podAnnotation: useService,
     network: labelEachContainer,
   },
   "weave.route": {
     container: takesEffect,
-    attach: "Use --route instead, or the API's field routes",
-    cni: "Remove it, and run weave attach --route CIDR CONTAINER",
-    podLabel: "Make it an annotation of the pod",
+    attach: "Use --route instead, or the routes field in the API",
+    cni: "Remove it and run weave attach --route CIDR CONTAINER",
+    podLabel: "Set it as a pod annotation instead",
     podAnnotation: takesEffect,
     network: labelEachContainer,
   },
   "weave.egress": {
     container: takesEffect,
     attach:
-      "It must hold from the container's start, so create the container with this label on a Docker or podman network with the driver weave",
-    cni: "Remove it and restrict the container with a policy, or use a Docker or podman network with the driver weave",
+      "It must be enforced from the moment the container starts, so create the container with this label on a Docker or podman network that uses the weave driver",
+    cni: "Remove it and restrict the container with a policy, or use a Docker or podman network with the weave driver",
     podLabel: useNetworkPolicy,
     podAnnotation: useNetworkPolicy,
     network: takesEffect,
   },
   "weave.allow-address": {
     container: takesEffect,
-    attach: "Use --allow-address instead, or the API's field allowedAddresses",
+    attach: "Use --allow-address instead, or the allowedAddresses field in the API",
     cni: useAllowAddresses,
     podLabel: useAllowAddresses,
     podAnnotation: useAllowAddresses,
@@ -92,7 +92,7 @@ export const weaveLabels = {
   "weave.share-labels": {
     container: takesEffect,
     attach: "Create the container with this label in Docker or podman",
-    cni: "Remove it, and use a Docker or podman network with the driver weave",
+    cni: "Remove it and use a Docker or podman network with the weave driver",
     podLabel: useKubernetesDiscovery,
     podAnnotation: useKubernetesDiscovery,
     network: labelEachContainer,
@@ -135,5 +135,5 @@ export function ineffectivePodLabelError({ labels, strayAnnotation }: PodObject)
 function remedyForUnknown(place: LabelPlace): string {
   const usable = [...usesByKey].filter(([, uses]) => uses[place] === takesEffect).map(([key]) => key);
   if (usable.length > 0) return `Use one of ${usable.join(", ")}`;
-  return `Remove or rename it, because no key that starts with "weave." has an effect ${places[place]}`;
+  return `Remove or rename it, because keys that start with "weave." have no effect ${places[place]}`;
 }

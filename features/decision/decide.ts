@@ -160,7 +160,7 @@ function sendFromContainer(snapshot: Snapshot, connection: DialledConnection, cl
 
 /** Runs a host's destination NAT, and follows the packet to each destination that the kernel may choose. */
 function arrive(snapshot: Snapshot, walk: Walk, at: Omit<Arrival, "packet" | "earlier">): readonly DecisionOutcome[] {
-  if (walk.hops.length === hopsMax) return end(walk, denied("loop", at.host, "the packet would circle between hosts"));
+  if (walk.hops.length === hopsMax) return end(walk, denied("loop", at.host, "the packet would loop between hosts"));
   const original = walk.packet;
   // The bridge hands a frame for the host's own address to the IP stack.
   const isForHost = snapshot.get(meshState).hostAddressAt(original.destination)?.host === at.host.key;
@@ -277,7 +277,7 @@ function crossUnderlay(snapshot: Snapshot, walk: Walk, connection: DialledConnec
   const stopped = outcomes.find((outcome) => outcome.verdict !== "allowed");
   if (member !== undefined || stopped === undefined) return outcomes;
   // If a confined host's claim is false, the packet reaches the address's real holder. So it must not yield a denial.
-  const sentence = `the confined host ${host.name} claims the address ${destination}. If that is true, ${stopped.sentence}`;
+  const sentence = `confined host ${host.name} claims the address ${destination}. If that claim is true, ${stopped.sentence}`;
   const note: Note = { verdict: "note", reason: "confined", host, sentence, remedy: stopped.remedy };
   return [...outcomes, ...endAtServer(snapshot, { ...walk, notes: [...walk.notes, note] })];
 }

@@ -59,7 +59,9 @@ export function ifEnforced(snapshot: Snapshot, denial: Denial): Stop {
   const isEnforced =
     grounds === undefined ? !snapshot.facts(host.key, failureFacts)?.lacksProtection : hasConfirmed(host.key, grounds);
   if (isEnforced) return denial;
-  const caveat = host.isReachable ? "has not confirmed that it enforces this" : "is offline, and may not enforce this";
+  const caveat = host.isReachable
+    ? "has not confirmed that it is enforcing this"
+    : "is offline and may not be enforcing this";
   return {
     ...unenforced(host, `${denial.sentence}, but ${host.name} ${caveat}`),
     expected: { verdict: "denied", reason, host, sentence: denial.sentence, remedy: denial.remedy },

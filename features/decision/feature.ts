@@ -184,7 +184,7 @@ export class Decisions implements Feature {
     if (from.kind !== "container") return { ...from, host: this.#deps.peerKeyOf(from.host) } as PacketSender;
     const endpoint = snapshot.get(meshState).endpointAt(from.address);
     if (endpoint !== undefined) return { kind: "container", endpoint };
-    const text = `no container has the address ${from.address}. weave ps --all-hosts lists the containers`;
+    const text = `no container has the address ${from.address}. Run weave ps --all-hosts to list containers`;
     throw apiError("CONTAINER_UNKNOWN", text, { container: from.address });
   }
 }
@@ -193,5 +193,5 @@ export class Decisions implements Feature {
 function portOf({ protocol, port }: { readonly protocol: DecisionProtocol; readonly port?: number | undefined }) {
   if (protocol === "icmp" || protocol === "other") return undefined;
   if (port !== undefined) return port;
-  throw apiError("API_REQUEST_INVALID", `a connection with the protocol ${protocol} needs a port`, { field: "port" });
+  throw apiError("API_REQUEST_INVALID", `a port is required for protocol ${protocol}`, { field: "port" });
 }

@@ -107,8 +107,8 @@ export function denied(reason: DenialReason, host: MeshHost, sentence: string, r
 /** @param subject the missing facts as a noun phrase, such as "its published ports" */
 export function missingFacts(host: MeshHost, subject: string): Unknown {
   const [sentence, remedy] = host.isReachable
-    ? [`${host.name} has not reported ${subject} to this host`, `Run the command on an admin, or on ${host.name}`]
-    : [`${host.name} is not reachable, and only it knows ${subject}`, undefined];
+    ? [`${host.name} has not reported ${subject} to this host`, `Run this command on an admin host or on ${host.name}`]
+    : [`${host.name} is unreachable, and no other host knows ${subject}`, undefined];
   return { verdict: "unknown", reason: "host_facts", host, sentence, remedy };
 }
 

@@ -34,7 +34,7 @@ export async function decidePorts(snapshot: Snapshot, ends: Ends, decide: PacedD
   for (const protocol of ["tcp", "udp", "sctp"] as const) {
     const starts = await firstPorts(snapshot, { ...ends, protocol }, decide);
     if (starts.length > rangesMax) {
-      const text = `the ${protocol} ports of ${ends.to} form ${starts.length} ranges, but at most ${rangesMax} can be listed. Name a port`;
+      const text = `the ${protocol} ports of ${ends.to} form ${starts.length} ranges, but at most ${rangesMax} can be listed. Specify a port`;
       throw invalidField("port", text);
     }
     for (const [at, port] of starts.entries()) {

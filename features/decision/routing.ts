@@ -52,11 +52,11 @@ export function confinementDenial(
   if (host.networks === undefined || host.networks.includes(network)) return undefined;
   const names = host.networks.map((number) => networkName(mesh, number));
   const granted = names.length === 0 ? "no network" : `network ${names.join(" and ")}`;
-  const sentence = `${host.name} is confined to ${granted}, and has no access to network ${networkName(mesh, network)}`;
+  const sentence = `${host.name} is confined to ${granted} and has no access to network ${networkName(mesh, network)}`;
   const grant = host.unacceptedGrant;
   const remedy = grant
-    ? `An admin has granted ${grant.networks}. To agree, run on ${host.name}: ${grant.command}`
-    : "An admin can change that: see weave host confine --help";
+    ? `An admin has granted access to ${grant.networks}. To accept, run this command on ${host.name}: ${grant.command}`
+    : "An admin can change this; see weave host confine --help";
   return denied("confined", enforcer, sentence, remedy);
 }
 
@@ -72,10 +72,11 @@ export function separation(mesh: MeshModel, client: MeshInterface, destination: 
   const network = networkNumberAt(mesh, destination);
   const name = networkName(mesh, network);
   const sentence = mesh.interfacesOf(client).some((own) => own.network === network)
-    ? `${client.name} has no route to ${destination}, which is in another subnet`
-    : `${client.name} is not on the network ${name}`;
+    ? `${client.name} has no route to ${destination}, which is in a different subnet`
+    : `${client.name} is not on network ${name}`;
   return (
-    confinementDenial(mesh, host, network, host) ?? denied("isolated", host, sentence, "Attach both to one network")
+    confinementDenial(mesh, host, network, host) ??
+    denied("isolated", host, sentence, "Attach both to the same network")
   );
 }
 
@@ -88,7 +89,7 @@ function departureBy(
   const source = ofFamily([...endpoint.addresses, ...(endpoint.floating ?? [])], destination);
   if (source !== undefined) return { entry: { kind: "container", endpoint }, source, isSwitched };
   const sentence = `${endpoint.name} has no ${familyOf(destination)} address`;
-  return denied("no_address", hostOf(mesh, endpoint.host), sentence, "Use IPv4, or turn IPv6 on for its network");
+  return denied("no_address", hostOf(mesh, endpoint.host), sentence, "Use IPv4, or enable IPv6 on its network");
 }
 
 type KnownInterface = ContainerInterface & { readonly endpoint: MeshInterface };
@@ -182,7 +183,7 @@ export function bridgeExit(mesh: MeshModel, host: MeshHost, network: number, add
   if (holder?.network !== network)
     return (
       confinementDenial(mesh, host, networkNumberAt(mesh, address), host) ??
-      denied("no_receiver", host, `nothing on the network ${networkName(mesh, network)} has the address ${address}`)
+      denied("no_receiver", host, `nothing on network ${networkName(mesh, network)} has the address ${address}`)
     );
   if (holder.host !== host.key) return { kind: "mesh", host: hostOf(mesh, holder.host), network };
   return endpoint === undefined ? { kind: "host" } : { kind: "container", endpoint };
@@ -197,8 +198,8 @@ export function cutOffAt(snapshot: Snapshot, address: string): Stop | undefined 
     const containers = snapshot.facts(host.key, interfaceFacts)?.containers ?? [];
     if (!containers.some(({ isClosed, addresses }) => isClosed && addresses.some((own) => ipOf(own) === address)))
       continue;
-    const sentence = `the container at ${address} is cut off until its runtime has reported its labels`;
-    return denied("labels_unknown", host, sentence, `If that lasts, run weave status on ${host.name}`);
+    const sentence = `the container at ${address} is blocked until its runtime reports its labels`;
+    return denied("labels_unknown", host, sentence, `If this persists, run weave status on ${host.name}`);
   }
   return undefined;
 }
@@ -212,7 +213,7 @@ export function grantedAt(snapshot: Snapshot, network: number, address: string):
     const granted = containers.find((own) => own.network === network && isAllowed(own.allowed, address));
     if (granted === undefined) continue;
     const name = mesh.endpointAt(ipOf(granted.addresses[0] ?? ""))?.name ?? "a container";
-    const sentence = `${name} on ${host.name} may use ${address} by --allow-address, and only it knows whether it does`;
+    const sentence = `${name} on ${host.name} is allowed to use ${address} through --allow-address, but only that host knows whether the address is in use`;
     return { verdict: "unknown", reason: "host_facts", host, sentence, remedy: "Test it with weave trace" };
   }
   return undefined;
@@ -275,7 +276,7 @@ export function hostExit(snapshot: Snapshot, { host, packet: { destination } }: 
     familyOf(destination) === "IPv6" &&
     held?.some(({ prefix }) => ipOf(prefix) === destination) === false
   ) {
-    const remedy = `Use IPv4, or turn IPv6 forwarding on and run weave expose on ${host.name}`;
+    const remedy = `Use IPv4, or enable IPv6 forwarding and run weave expose on ${host.name}`;
     return denied("no_address", host, `${host.name} does not have the address ${destination}`, remedy);
   }
   // Any host can claim an address outside the range, so such a claim counts only where this host routes it to a bridge.
@@ -325,7 +326,7 @@ function bridgeSource(snapshot: Snapshot, host: MeshHost, network: number, desti
   const source = isGuessed ? ofFamily(held, destination) : undefined;
   if (source !== undefined) return source;
   const name = networkName(mesh, network);
-  const sentence = `${host.name} has no ${familyOf(destination)} address on the network ${name} from which it reaches ${destination}`;
+  const sentence = `${host.name} has no ${familyOf(destination)} address on network ${name} from which to reach ${destination}`;
   const command = network === defaultNetwork ? "weave expose" : `weave expose --network ${name}`;
   const remedy = `Run ${command} on ${host.name}`;
   return (

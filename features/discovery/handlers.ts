@@ -36,7 +36,7 @@ export function discoveryHandlers(deps: Deps): Pick<Handlers, keyof typeof disco
       assertServable(deps, network);
       const changed = await change(network, served.get().get(network) ?? []);
       const view = views.network(network);
-      const absent = `the network ${network} does not exist yet. Its containers will be listed once it does. To check the name, run weave network ls`;
+      const absent = `network ${network} does not exist yet. Its containers will be listed once it does. To check the name, run weave network ls`;
       return { ...view, changed, warnings: view.exists ? [] : [absent] };
     },
     "DELETE /v1/discovery/{network}": async ({ network }) => ({ changed: await change(network, undefined) }),
@@ -63,7 +63,7 @@ export function discoveryHandlers(deps: Deps): Pick<Handlers, keyof typeof disco
       if (keys.includes(deps.self))
         throw refusal(
           network,
-          `a host always lists its own containers. To stop that, run weave discovery rm ${network}`,
+          `a host always lists its own containers. To stop listing them, run weave discovery rm ${network}`,
         );
       const kept = before.filter(({ key }) => !keys.includes(key));
       return { changed: await change(network, kept) };
@@ -74,13 +74,13 @@ export function discoveryHandlers(deps: Deps): Pick<Handlers, keyof typeof disco
 /** @throws NETWORK_INVALID, DISCOVERY_REFUSED */
 function assertServable({ confinement }: Deps, network: string): void {
   if (!isNetworkName(network)) {
-    const text = `${JSON.stringify(network)} is not a valid network name. weave network ls lists the networks`;
+    const text = `${JSON.stringify(network)} is not a valid network name. Run weave network ls to list networks`;
     throw apiError("NETWORK_INVALID", text, { network });
   }
   if (!grantsNetwork(confinement(), numberOf(network)))
     throw refusal(
       network,
-      `this host may not use the network ${network}. An admin can change that with weave host confine`,
+      `this host is not allowed to use network ${network}. An admin can change this with weave host confine`,
     );
 }
 
@@ -89,13 +89,13 @@ function approvalOf(deps: Deps, host: string, network: string) {
   const key = deps.peerKeyOf(host);
   const member = deps.members().hosts.find(({ peer, state }) => peer === key && state !== "removed");
   if (member === undefined)
-    throw refusal(network, `cannot approve ${host}: it is not a member. weave host ls lists the members`);
+    throw refusal(network, `cannot approve ${host}: it is not a member of the mesh. Run weave host ls to list members`);
   const { name, terms } = member;
   if (!deps.mayUseNetwork(key, numberOf(network)))
     throw refusal(
       network,
-      `cannot approve ${name}: it may not use ${network}. An admin can change that with weave host confine`,
+      `cannot approve ${name}: it is not allowed to use network ${network}. An admin can change this with weave host confine`,
     );
-  const risk = `${name} is confined, but its labels now configure the programs that read this socket. Root on ${name} can take over any site of your proxy, and make the proxy connect to anything that the proxy can reach, including networks that ${name} may not use. To undo this, run weave discovery revoke ${name} ${network}`;
+  const risk = `${name} is confined, but its labels now configure the programs that read this socket. Root on ${name} can take over any site that your proxy serves, and can make the proxy connect to anything it can reach, including networks that ${name} is not allowed to use. To undo this, run weave discovery revoke ${name} ${network}`;
   return { approval: { key, name }, warnings: terms.networks === undefined || key === deps.self ? [] : [risk] };
 }

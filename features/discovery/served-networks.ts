@@ -47,7 +47,7 @@ export class ServedNetworks implements Input<Served> {
   approvalsOf(network: string): readonly DiscoveryApproval[] {
     const approvals = this.get().get(network);
     if (approvals !== undefined) return approvals;
-    const text = `this host does not serve discovery for the network ${network}. Run weave discovery add ${network}`;
+    const text = `this host does not serve discovery for network ${network}. Run weave discovery add ${network}`;
     throw apiError("DISCOVERY_UNKNOWN", text, { network });
   }
 

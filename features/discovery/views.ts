@@ -27,7 +27,7 @@ export interface DiscoveryViewDeps extends Pick<FeatureContext, "self" | "member
   readonly reachable: Input<ReadonlySet<PeerKey>>;
 }
 
-const overLimit = `have reached the limit of ${bytesPerHostMax / 1_024 / 1_024} MiB, so further containers are not listed. Remove ${shareLabel} from some of them`;
+const overLimit = `have reached the ${bytesPerHostMax / 1_024 / 1_024} MiB limit, so additional containers are not listed. Remove ${shareLabel} from some containers`;
 
 export class DiscoveryViews {
   readonly #deps: DiscoveryViewDeps;
@@ -103,7 +103,7 @@ export class DiscoveryViews {
         if (entry.isStopping) return "it is stopping";
         return entry.isUnhealthy ? "it is unhealthy" : null;
       case "no-label":
-        return `it does not share its labels. Create it with the label ${shareLabel}=true`;
+        return `it does not share its labels. Recreate it with the label ${shareLabel}=true`;
       case "not-approved":
         return `${host} is not approved. If you trust it, run weave discovery approve ${host} ${network}`;
       case "no-address":
@@ -111,17 +111,17 @@ export class DiscoveryViews {
       case "not-offered":
         return `it is not running yet, or ${host} cannot share its labels. See weave status on ${host}`;
       case "not-fetched":
-        return `${host} has not sent its labels yet. If this persists, run weave status on both hosts`;
+        return `${host} has not sent the container's labels yet. If this persists, run weave status on both hosts`;
       case "unreachable":
-        return `${host} is unreachable, and has not sent its labels. Check that ${host} is online`;
+        return `${host} is unreachable and has not sent the container's labels. Check that ${host} is online`;
       case "over-limit":
-        return `the labels of the containers on ${host} ${overLimit}`;
+        return `container labels on ${host} ${overLimit}`;
     }
   }
 
   statusLine(): string | undefined {
     const textOf = ({ network, exists, listed }: DiscoveryView) =>
-      `${network} (${exists ? `${listed} ${listed === 1 ? "container" : "containers"}` : "no such network yet"})`;
+      `${network} (${exists ? `${listed} ${listed === 1 ? "container" : "containers"}` : "network does not exist yet"})`;
     return abridged(this.all().map(textOf), 5) || undefined;
   }
 
@@ -129,17 +129,17 @@ export class DiscoveryViews {
   warningsFor(network: string): readonly string[] {
     if (!grantsNetwork(this.#deps.confinement(), numberOf(network)))
       return [
-        `this host may not use the network ${network}, so discovery lists no containers on it. An admin can change that with weave host confine. Otherwise run weave discovery rm ${network}`,
+        `this host is not allowed to use network ${network}, so discovery does not list any containers on it. An admin can change this with weave host confine. Otherwise, run weave discovery rm ${network}`,
       ];
     return this.network(network).approved.flatMap(({ name, state }) => {
-      const problem = `discovery does not list the containers of ${name} on ${network}`;
-      const revoke = `Otherwise run weave discovery revoke ${name} ${network}`;
+      const problem = `discovery does not list containers from ${name} on network ${network}`;
+      const revoke = `Otherwise, run weave discovery revoke ${name} ${network}`;
       if (state === "confined")
-        return `${problem}, because ${name} may not use that network. An admin can change that with weave host confine. ${revoke}`;
+        return `${problem}, because ${name} is not allowed to use that network. An admin can change this with weave host confine. ${revoke}`;
       if (state === "removed")
         return `${problem}, because ${name} has been removed from the mesh. If that was a mistake, an admin can run weave host readmit ${name}. ${revoke}`;
       if (state === "replaced")
-        return `${problem}, because a host with another key has taken that name. If you trust it, run weave discovery approve ${name} ${network}. ${revoke}`;
+        return `${problem}, because a host with a different key now has that name. If you trust the new host, run weave discovery approve ${name} ${network}. ${revoke}`;
       return [];
     });
   }
@@ -153,15 +153,15 @@ export class DiscoveryViews {
       .map(nameOf)
       .map(
         (name) =>
-          `${name} does not answer requests for the labels of its containers, so discovery cannot list some of them. Run weave status on ${name}`,
+          `${name} is not responding to requests for container labels, so discovery cannot list some of its containers. Run weave status on ${name}`,
       );
     const full = [...selection.wanted.get().keys()]
       .filter((host) => copies.isFull(host))
-      .map((host) => `the labels of the containers on ${nameOf(host)} ${overLimit}`);
+      .map((host) => `container labels on ${nameOf(host)} ${overLimit}`);
     // The labels' own limit fails the container's start, so only the exposed ports can exceed this one.
     const oversized = [...ownRows.get().values()].flatMap(([row]) =>
       row?.shared && jsonBytesOf(row.shared) > detailsBytesMax
-        ? `discovery does not list the container ${row.name}, because its labels and exposed ports exceed ${detailsBytesMax / 1_024} KiB. Expose fewer ports`
+        ? `discovery does not list container ${row.name}, because its labels and exposed ports exceed ${detailsBytesMax / 1_024} KiB. Expose fewer ports`
         : [],
     );
     return [...ofNetworks, ...silent, ...full, ...oversized];

@@ -97,14 +97,14 @@ export function nameRefusal(
 ): Error | undefined {
   const foreign = addresses.find((address) => publisher.owns(address) === false);
   if (foreign !== undefined) {
-    const text = `cannot give ${foreign} the name ${name}: this host does not own the address. Run the command on its owner, which weave trace ${foreign} shows`;
+    const text = `cannot give ${foreign} the name ${name}: this host does not own the address. Run weave trace ${foreign} to find the host that does, and run this command there`;
     return apiError("NAME_REFUSED", text, { name, address: foreign });
   }
   const outside = addresses.find((address) => publisher.owns(address) === undefined);
   if ((outside === undefined && !isWildcard(name)) || publisher.isAdmin || publisher.hasApproval(name))
     return undefined;
   const reason = isWildcard(name) ? "it is a wildcard" : `${outside} is outside the mesh`;
-  const text = `the name ${name} needs an admin's approval, because ${reason}. First run this on an admin: weave dns approve ${host} '${name}'`;
+  const text = `the name ${name} requires an admin's approval, because ${reason}. First run this command on an admin host: weave dns approve ${host} '${name}'`;
   return apiError("NAME_REFUSED", text, { name });
 }
 
@@ -114,14 +114,14 @@ export function nameRefusal(
  */
 export function overriddenNameWarning(loser: NameRecord, winner: NameRecord, host: string): string {
   const { level, addresses } = winner;
-  const loss = `the name ${loser.name} does not lead to ${loser.addresses.join(" and ")}`;
+  const loss = `the name ${loser.name} does not resolve to ${loser.addresses.join(" and ")}`;
   if (winner.owner === reservedOwner)
-    return `${loss}, because an admin has reserved it for ${host}. Choose another name, or run this on an admin: weave dns revoke ${host} ${loser.name}`;
+    return `${loss}, because an admin has reserved it for ${host}. Choose a different name, or run this command on an admin host: weave dns revoke ${host} ${loser.name}`;
   const container = addresses.length === 0 ? "a stopped container" : "a container";
   let owner = `${container} on ${host}`;
-  if (level === "host") owner = `the host ${host}`;
+  if (level === "host") owner = `host ${host}`;
   else if (level === "approved") owner = `an entry on ${host} that an admin has approved`;
-  return `${loss}, because it belongs to ${owner}. Choose another name`;
+  return `${loss}, because it belongs to ${owner}. Choose a different name`;
 }
 
 /** Whether a name in the mesh's domain needs an admin's approval. `outside` lists its addresses outside the mesh. */

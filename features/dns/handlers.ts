@@ -114,5 +114,5 @@ async function ownerOf(
 }
 
 function missing(field: string, wanted: string): Error {
-  return apiError("API_REQUEST_INVALID", `${wanted} is missing`, { field });
+  return apiError("API_REQUEST_INVALID", `${wanted} must be specified`, { field });
 }

@@ -41,7 +41,7 @@ export function hostResolverFeature(
   const routes = context.kernel.changes((changed) => changed.routes);
   const read = { get: domainsOf, watch: (changed: () => void) => watchInputs({ checks, routes }, changed) };
   const controller = context.controllers.add({
-    name: "the settings of systemd-resolved",
+    name: "the systemd-resolved settings",
     warningKind: "names",
     enforces: ["routes"],
     inputs: { checks, wanted: derived({ read }, (values) => values.read, isDeepStrictEqual) },

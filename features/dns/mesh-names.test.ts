@@ -67,13 +67,15 @@ test("a name that is both an alias and a service is published once, as a service
   setAdmin(b, true);
   await office.dns.approve(b, web);
   expect(records()).toMatchObject([{ host: b, addresses: [] }]);
-  expect(() => home.names.ofSettings({ services: ["*.web"] })).toThrow("a service cannot be a wildcard");
+  expect(() => home.names.ofSettings({ services: ["*.web"] })).toThrow("a service name cannot be a wildcard");
 });
 
 test("a service cannot be called tasks.NAME", () => {
   const { names } = twoHosts().home;
   for (const name of ["tasks.web", `Tasks.web.${domain}`])
-    expect(() => names.ofSettings({ services: [name] })).toThrow("tasks.NAME lists the replicas of NAME");
+    expect(() => names.ofSettings({ services: [name] })).toThrow(
+      "tasks.NAME is reserved for listing the replicas of NAME",
+    );
   expect(names.ofSettings({ services: ["tasks", `tasks.${domain}`] })).toHaveLength(2);
 });
 
@@ -96,7 +98,7 @@ test("a name that loses gives a warning on its host, is marked in the list, and 
   await home.put(rowOf("db", "10.32.0.1"));
   await office.put(rowOf("db", "10.40.0.1", { isUnhealthy: true }));
   const warning = expect.stringMatching(
-    /db.weave.internal does not lead to 10.40.0.9, because it belongs to a container/,
+    /db.weave.internal does not resolve to 10.40.0.9, because it belongs to a container/,
   );
   expect([office.dns.warnings(), office.dns.warningsOf(externOwner)]).toEqual([[warning], [warning]]);
   expect([home.dns.warnings(), office.dns.warningsOf("db"), overridden()]).toEqual([[], [], ["10.40.0.9"]]);
@@ -115,7 +117,7 @@ test("an admin's name that hides a running container is reported as a takeover",
   setAdmin(a, true);
   await home.add(`printer.${domain}`, "192.168.5.50");
   expect([office.find("game"), takeovers("printer")]).toEqual([["10.32.0.9"], []]);
-  expect(takeovers("game")).toEqual([expect.stringContaining("no longer leads to the container game on office")]);
+  expect(takeovers("game")).toEqual([expect.stringContaining("no longer resolves to container game on office")]);
 });
 
 test("a name in a route's approval needs no admin's host, is given once by two gateways, and ends with the approvals", () => {

@@ -184,7 +184,7 @@ export class MeshNames {
     const { addresses, failures } = this.#listening;
     const [address] = this.#options.listenAt;
     if (address === undefined || addresses.length > 0) return undefined;
-    return `no DNS server answers at ${address}: ${failures[address] ?? "it has not started"}`;
+    return `the DNS server is not listening on ${address}: ${failures[address] ?? "it has not started"}`;
   }
 
   /** Reads a host's names again if its reachability, its admin role or its confinement to networks has changed. */
@@ -271,11 +271,11 @@ export class MeshNames {
     const ignored = entries.flatMap((entry) => entry.names.flatMap(({ name }) => (counts(entry, name) ? [] : name)));
     const unapproved = [...new Set(ignored)].map(
       (name) =>
-        `other hosts do not find ${name}, because it is outside ${domain}. ${this.#isConfined(self) ? "Run" : "Use a separate network, or run"} this on an admin: weave dns approve ${this.#hostView(self).id} ${name}`,
+        `other hosts cannot resolve ${name}, because it is outside ${domain}. ${this.#isConfined(self) ? "Run" : "Use a separate network, or run"} this command on an admin host: weave dns approve ${this.#hostView(self).id} ${name}`,
     );
     const unserved = Object.entries(this.#listening.failures).map(
       ([address, reason]) =>
-        `no DNS server answers at ${address}: ${reason}. Stop the program that ss -tulpn shows at that address`,
+        `the DNS server is not listening on ${address}: ${reason}. Use ss -tulpn to find the program that is using that address, and stop it`,
     );
     // DNS servers stop accepting a name that this host published as an admin when the host loses the admin role.
     const refused = entries.flatMap(({ names, outside }) =>
@@ -312,13 +312,15 @@ export class MeshNames {
       return winner?.host === host && winner.owner === owner;
     };
     const remedy =
-      owner === routeOwner ? "Approve the route with another name" : "To undo this, remove the name with weave dns rm";
+      owner === routeOwner
+        ? "Approve the route with a different name"
+        : "To undo this, remove the name with weave dns rm";
     const containers = this.#deps.directory.all().filter(({ kind }) => kind === "container");
     return containers
       .filter((entry) => this.#recordsOf(entry).some(isTaken))
       .map(
         (entry) =>
-          `the name ${name} no longer leads to the container ${entry.name ?? entry.id} on ${entry.hostName}, nor do ports that are published to this name. ${remedy}`,
+          `the name ${name} no longer resolves to container ${entry.name ?? entry.id} on ${entry.hostName}, and ports published for this name no longer forward to it. ${remedy}`,
       );
   }
 
@@ -328,7 +330,7 @@ export class MeshNames {
     if (this.#deps.clusterOf(self) !== undefined && !this.#deps.hasNodeRole(self))
       return apiError(
         "NAME_REFUSED",
-        `cannot add ${name}: a node of a cluster has no names in the mesh. Use a Service`,
+        `cannot add ${name}: cluster nodes cannot have mesh DNS names. Use a Service instead`,
         { name },
       );
     const isGranted = (address: string) => grantsNetwork(this.#deps.confinement(), this.networkAt(address));
@@ -336,7 +338,7 @@ export class MeshNames {
     if (ungranted !== undefined)
       return apiError(
         "NETWORK_REFUSED",
-        `cannot name ${ungranted}: this host is confined to other networks. weave host ls lists them`,
+        `cannot add a name for ${ungranted}: this host is confined to other networks. Run weave host ls to list them`,
       );
     const owns = (address: string) => this.#deps.ipam().addressOwners?.isOwner(self, address);
     return nameRefusal({ name, addresses }, { ...this.#publisher(self), owns }, this.#hostView(self).id);

@@ -3,10 +3,12 @@ import type { NamesView } from "../../api/names.ts";
 import { counter, gauge, type Metric } from "../../base/metric.ts";
 
 export const namesMetrics: readonly Metric<{ readonly names: NamesView }>[] = [
-  gauge("names", "Container names of the whole mesh known to this host.", [], ({ names }) => [[names.names.length]]),
+  gauge("names", "Container names known to this host, across the whole mesh.", [], ({ names }) => [
+    [names.names.length],
+  ]),
   gauge(
     "names_addresses",
-    "Addresses on which the DNS server listens (ok) or cannot listen (failed).",
+    "Addresses on which the DNS server is listening (ok) or cannot listen (failed).",
     ["state"],
     ({ names }) => [
       [names.listening.length, { state: "ok" }],

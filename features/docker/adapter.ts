@@ -296,7 +296,7 @@ export class DockerAdapter implements RuntimeAdapter {
     }
     if (answer?.status !== 200)
       throw new Error(
-        `docker inspect fails: ${answer ? (messageIn(answer.text) ?? answer.status) : "Docker does not answer"}`,
+        `docker inspect failed: ${answer ? (messageIn(answer.text) ?? answer.status) : "Docker is not responding"}`,
       );
     const container = parseInspected(JSON.parse(answer.text) as SentInspection);
     const networks = await this.networks.including(container.networks.map(({ network }) => network));
@@ -332,7 +332,7 @@ export class DockerAdapter implements RuntimeAdapter {
   async list(): Promise<readonly ContainerSummary[]> {
     const before = new Set(this.#containers.keys());
     const listed = await this.listContainers({}, slowMs);
-    if (listed === undefined) throw new Error("Docker does not answer. Check docker ps");
+    if (listed === undefined) throw new Error("Docker is not responding. Check that docker ps works");
     const ids = new Set(listed.map(({ id }) => id));
     for (const id of before.difference(ids)) this.#containers.delete(id);
     this.#stopSignals.keepOnly(ids.union(new Set(this.#containers.keys())));

@@ -58,8 +58,8 @@ export async function requestPool(
     .separate()
     .find((network) => overlaps(rangeOfCidr(network.subnet), rangeOfCidr(subnet)));
   if (clash !== undefined && formatCidr(clash.subnet) !== formatCidr(subnet) && !isOnDefaultNetwork(subnet, overlay)) {
-    const why = `the subnet ${text} overlaps ${formatCidr(clash.subnet)} of network ${clash.name}`;
-    const remedy = "Choose a --subnet, in Compose a `subnet`, that `weave network ls` does not show";
+    const why = `subnet ${text} overlaps ${formatCidr(clash.subnet)} of network ${clash.name}`;
+    const remedy = "Choose a --subnet (`subnet` in Compose) that is not listed by `weave network ls`";
     throw dockerRefusal(`${why}. ${remedy}`);
   }
   const id = [formatCidr(subnet), request.SubPool ?? []].flat().join();
@@ -108,8 +108,8 @@ function outside(subnet: Cidr, range: Cidr): Error {
     prefixLength,
   });
   const text =
-    `the subnet ${formatCidr(subnet)} is not a part of the mesh's range ${formatCidr(range)}. Use --subnet ${proposed}. ` +
-    `In Compose, write \`subnet: ${proposed}\`, and move \`gateway\`, \`ip_range\`, each \`ipv4_address\` and other uses of these addresses into it`;
+    `subnet ${formatCidr(subnet)} is outside the mesh range ${formatCidr(range)}. Use --subnet ${proposed}. ` +
+    `In Compose, set \`subnet: ${proposed}\`, and move \`gateway\`, \`ip_range\`, each \`ipv4_address\` and any other uses of these addresses into that subnet`;
   return dockerRefusal(text);
 }
 
@@ -164,9 +164,10 @@ function allocateOnce(
  */
 function requestIpv6Address(pool: string, wanted: string | undefined, overlay: DockerOverlay): string {
   const address = overlay.latestIpv6.get(pool);
-  if (address === undefined) throw unsupportedInDocker("this host has no IPv6 on the mesh", "--ipv6", "`enable_ipv6`");
+  if (address === undefined)
+    throw unsupportedInDocker("IPv6 is not enabled for the mesh on this host", "--ipv6", "`enable_ipv6`");
   if (wanted === undefined || wanted === ipOf(address)) return address;
-  const why = `a container's IPv6 address follows from its IPv4 address, and would be ${ipOf(address)}`;
+  const why = `a container's IPv6 address is derived from its IPv4 address and would be ${ipOf(address)}`;
   throw unsupportedInDocker(why, "--ip6", "`ipv6_address`");
 }
 

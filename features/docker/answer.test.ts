@@ -90,7 +90,7 @@ test.each([
   ["IpamDriver.RequestPool", { Pool: 7 }, /Pool: must be a string, not 7/],
   ["IpamDriver.RequestAddress", { PoolID: "none" }, /PoolID/],
   ["NetworkDriver.CreateEndpoint", { Interface: { Address: "10.32.0.9/12" } }, /not allocated on this host/],
-  ["IpamDriver.RequestPool", {}, /without its content/],
+  ["IpamDriver.RequestPool", {}, /with an empty body/],
   ["NetworkDriver.Join", { EndpointID: "gone" }, /endpoint gone/],
 ])("%s %j is refused", async (call, request, reason) => {
   const answer = await answerDocker(call, request, overlayWith([]), signal);

@@ -27,7 +27,7 @@ const nothing: Answer = () => ({});
  * The error for a call without a body. Docker sends such a call when it retries after a broken connection (Moby issue
  * 39331).
  */
-const emptyRequest = "weave's router was interrupted, and Docker repeated its request without its content. Try again";
+const emptyRequest = "the weave router was interrupted, and Docker retried the request with an empty body. Try again";
 
 /** The responses to the calls with which Docker loads the plugin. */
 export const driverDescription: ReadonlyMap<string, object> = new Map<string, object>([

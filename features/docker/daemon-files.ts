@@ -160,22 +160,24 @@ export class DaemonFiles {
 
   /** For `weave status`: which files of a running Docker cannot be read, and what is lost without them. */
   warnings(): readonly string[] {
-    const withoutOptions = "policies may drop queries to the DNS servers of Docker's option dns";
+    const withoutOptions = "policies may drop queries to the DNS servers set in Docker's dns option";
     const withoutDirectory =
-      "policies may drop a container's first queries to the servers of --dns, and with Docker 28 its /etc/hosts has its address in the form ::ffff:ADDRESS, and may list the wrong one of several addresses first";
+      "policies may drop a container's first queries to its --dns servers. With Docker 28, a container's /etc/hosts also shows its address as ::ffff:ADDRESS and may list multiple addresses in the wrong order";
     const config = this.#configFile();
     if (config === undefined)
       return [
-        `the router cannot see the process dockerd. So ${withoutDirectory}. Without the daemon's options, ${withoutOptions}. Run the router as root, in the host's PID namespace`,
+        `the router cannot see the dockerd process. As a result, ${withoutDirectory}. Because the router cannot read Docker's options, ${withoutOptions}. Run the router as root in the host's PID namespace`,
       ];
     const isExpected = this.#flag("config-file").length > 0 || this.#reader.exists(config);
     return [
       ...(isExpected && this.#reader.readText(config) === undefined
-        ? [`cannot read Docker's configuration file ${config}. So ${withoutOptions}. Make the file readable for root`]
+        ? [
+            `cannot read Docker's configuration file ${config}. As a result, ${withoutOptions}. Make the file readable by root`,
+          ]
         : []),
       ...(this.containersDirectory() === undefined
         ? [
-            `cannot find the folder containers in Docker's data-root. So ${withoutDirectory}. Give dockerd an absolute --data-root`,
+            `cannot find the containers directory in Docker's data-root. As a result, ${withoutDirectory}. Start dockerd with an absolute path for --data-root`,
           ]
         : []),
     ];

@@ -69,7 +69,7 @@ type LockTest = (containers: readonly Reported[], timeoutMs: Millis) => Promise<
 const stateKey = "docker/deferred-starts";
 /** Docker logs this error, and stores it in the container's `State.Error`. */
 const deferral =
-  "weave defers this start so that the container keeps its address. Weave will start the container if it has a restart policy; otherwise run docker start";
+  "weave is deferring this start so that the container keeps its address. Weave will start the container if it has a restart policy; otherwise, run docker start";
 /** How long a ping must stay unanswered before the router concludes that dockerd is still starting. */
 const silentMs: Millis = 900;
 /** How long each request then waits in addition, because a user's start may overtake the response to the ping. */
@@ -105,7 +105,7 @@ export class DeferredStarts {
     const stored = v.safeParse(State, jsonIn(deps.store.get(stateKey)));
     this.#state = stored.success ? stored.output : undefined;
     this.#controller = deps.controllers.add({
-      name: "the containers whose start weave has deferred",
+      name: "the containers with deferred starts",
       warningKind: "containers",
       enforces: [],
       inputs: { starts: deps.adapter.starts },
@@ -128,7 +128,7 @@ export class DeferredStarts {
   /** Returns why the host is not ready, or undefined if no container waits for the router. */
   problem(): string | undefined {
     if (!this.#state?.mayHaveDeferred || this.#deps.adapter.files.instance() === undefined) return undefined;
-    if (this.#state.due.length > 0) return "weave has not yet started all containers whose start it has deferred";
+    if (this.#state.due.length > 0) return "weave is still starting containers whose start it deferred";
     const mayBeWaiting = this.#isNewDaemon() && this.#deps.overlay.containers.stored.idsOf("docker").length > 0;
     return mayBeWaiting ? "Docker is starting, and containers may be waiting for its API" : undefined;
   }
@@ -137,7 +137,7 @@ export class DeferredStarts {
     const { adapter } = this.#deps;
     const failed = [...this.#failed].flatMap(([id, text]) => (adapter.containers.has(id) ? text : []));
     const waiting =
-      "containers have not started, because weave starts them when Docker's API answers. If docker ps answers and this warning stays, run weave set --no-deferred-starts and restart Docker";
+      "some containers have not started, because weave is waiting for Docker's API to respond. If docker ps works and this warning persists, run weave set --no-deferred-starts and restart Docker";
     return this.#hasRefused && !adapter.isUp ? [waiting, ...failed] : failed;
   }
 
@@ -229,7 +229,7 @@ export class DeferredStarts {
     if (this.#state?.mayHaveDeferred && this.#state.daemon !== daemon) {
       // List the containers once for each dockerd. A start that fails later was requested by a user, who sees the error.
       const stopped = await adapter.listContainers({ status: ["exited", "restarting"] }, turnMs);
-      if (stopped === undefined) throw new Error("Docker does not list its containers. Check docker ps");
+      if (stopped === undefined) throw new Error("Docker did not list its containers. Check that docker ps works");
       await adapter.networks.including([]);
       this.#failed.clear();
       this.#hasRefused = false;
@@ -242,7 +242,7 @@ export class DeferredStarts {
       method: "POST",
       timeoutMs: turnMs,
     });
-    if (answer === undefined) throw new Error("Docker does not answer. Check docker ps");
+    if (answer === undefined) throw new Error("Docker is not responding. Check that docker ps works");
     if (isEnabled && answer.status !== 404)
       this.#deps.event(event("warn", "docker-starts-not-deferred", { reason: messageIn(answer.text) ?? answer.text }));
     this.#store({ daemon, mayStart: answer.status === 404, mayHaveDeferred: isEnabled, due: [] });
@@ -331,7 +331,8 @@ export class DeferredStarts {
     const before = await this.#inspect(id);
     if (before === undefined || !isWaiting(before, startedAt)) return;
     const answer = await this.#deps.api.ask(`/containers/${id}/start`, { method: "POST", timeoutMs: requestMs });
-    if (answer === undefined) throw new Error(`Docker did not answer the request to start ${name}. Check docker ps`);
+    if (answer === undefined)
+      throw new Error(`Docker did not respond to the request to start ${name}. Check that docker ps works`);
     if (answer.status === 204) return this.#deps.event(event("info", "docker-container-started", { container: name }));
     const reason = messageIn(answer.text) ?? `status ${answer.status}`;
     const after = await this.#inspect(id);
@@ -341,7 +342,7 @@ export class DeferredStarts {
     if (answer.status !== 400 && !reason.includes(after.error)) {
       this.#update({ mayStart: false });
       throw new Error(
-        `Docker does not let weave start ${name}: ${reason}. Run docker start ${name}, or restart Docker`,
+        `Docker rejected weave's request to start ${name}: ${reason}. Run docker start ${name}, or restart Docker`,
       );
     }
     // Do not count a failure that the router may have caused, by refusing this container or one that it needs.
@@ -351,7 +352,7 @@ export class DeferredStarts {
     this.#deps.event(event("warn", "docker-container-not-started", { container: name, reason }));
     this.#failed.set(
       id,
-      `container ${name} did not start with Docker: ${reason}. Fix that, and run docker start ${name}`,
+      `container ${name} failed to start when Docker started: ${reason}. Fix the problem, then run docker start ${name}`,
     );
   }
 
@@ -360,7 +361,10 @@ export class DeferredStarts {
     const { api, adapter } = this.#deps;
     const answer = await api.ask(`/containers/${encodeURIComponent(key)}/json`, { timeoutMs: turnMs });
     if (answer?.status === 404) return undefined;
-    if (answer?.status !== 200) throw new Error(`Docker does not report ${key.slice(0, 12)}. Check docker inspect`);
+    if (answer?.status !== 200)
+      throw new Error(
+        `Docker did not return the details of container ${key.slice(0, 12)}. Check that docker inspect works`,
+      );
     const sent = JSON.parse(answer.text) as SentInspection;
     const { id, name, networks } = parseInspected(sent);
     const { RestartPolicy: policy, NetworkMode, PidMode, IpcMode, Links } = sent.HostConfig ?? {};

@@ -3,7 +3,7 @@ import { forwardingTargets, usesLegacyTables } from "../../host/filter/firewall.
 import { hasTable, listRules } from "../../host/nftables/listing.ts";
 
 export const dockerRulesWarning =
-  "Docker's firewall rules are gone, so its containers may not reach the internet or publish ports. Restart Docker: systemctl restart docker";
+  "Docker's firewall rules are missing, so its containers may be unable to reach the internet or publish ports. Restart Docker: systemctl restart docker";
 
 /** Whether Docker's firewall rules are missing. Call it only after Docker has finished starting. */
 export async function areDockersRulesMissing(): Promise<boolean> {

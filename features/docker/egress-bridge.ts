@@ -40,7 +40,7 @@ export function ensureEgressBridge(): Promise<void> {
     // Status 409 means that Docker has the network already.
     if (made?.status === 201 || made?.status === 409) return;
     throw dockerRefusal(
-      `Docker did not create the network ${name}, by which containers reach the internet: ${made?.text.trim() ?? "it did not answer"}. Create it yourself, or use an --internal network`,
+      `Docker did not create network ${name}, which containers use to reach the internet: ${made?.text.trim() ?? "no response"}. Create it manually, or use an --internal network`,
     );
   });
 }

@@ -143,7 +143,7 @@ export class EgressPorts {
       this.#cancelPoll = clock.after(pollMs, renewHold);
     };
     this.#cancelPoll = clock.after(pollMs, renewHold);
-    this.#problem = await this.#reconcile().catch((error: Error) => problemOf("new containers of Docker", error));
+    this.#problem = await this.#reconcile().catch((error: Error) => problemOf("new Docker containers", error));
     this.#cancelPoll();
     const hasFailed = (this.#problem ?? swarm.problem) !== undefined;
     const isDue = this.#hasUnknown || swarm.isPending || this.#awaited.size > 0 || this.#rows().some(isIncomplete);
@@ -250,7 +250,7 @@ export class EgressPorts {
       if (!found || !port) return [];
       return this.#report(row, { port, ...found }).then(
         () => [],
-        (error: Error) => [problemOf(`the container ${row.name}`, error)],
+        (error: Error) => [problemOf(`container ${row.name}`, error)],
       );
     });
     return (await Promise.all(reports)).flat();

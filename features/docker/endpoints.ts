@@ -69,12 +69,12 @@ export async function createEndpoint(
   const owner = address === undefined ? ownerByEndpoint(request) : syntheticOwnerOf(address.address, overlay);
   if (owner === undefined) {
     const text = wanted.Address;
-    throw dockerRefusal(`the address ${text} is not allocated on this host. Start the container again`);
+    throw dockerRefusal(`address ${text} is not allocated on this host. Start the container again`);
   }
   overlay.calls.endPending(owner);
   if (request.Options[interfaceNameOption] !== undefined)
     throw unsupportedInDocker(
-      "interfaces of weave cannot be renamed",
+      "weave interfaces cannot be renamed",
       `--driver-opt ${interfaceNameOption}`,
       "`interface_name`",
     );
@@ -83,7 +83,7 @@ export async function createEndpoint(
   const hasIpv6 = givenIpv6 !== undefined;
   if (hasIpv6 && address !== undefined && ipOf(givenIpv6) !== ipOf(derivedIpv6(address, overlay))) {
     throw dockerRefusal(
-      "Docker created this network at the same time as another one, and mixed up their IPv6 pools. Create it again",
+      "Docker created this network at the same time as another one and mixed up their IPv6 pools. Recreate the network",
     );
   }
   // Open the firewall now: Docker may have started after the router, and drops forwarded traffic that no rule accepts.
@@ -128,7 +128,7 @@ async function addRival(row: EndpointRow, request: PluginRequest, overlay: Conta
   const { NetworkID, EndpointID, Interface } = request;
   if (sandboxOf(row) !== undefined)
     throw dockerRefusal(
-      `another container has the address ${Interface.Address}. Stop that one, or choose another address`,
+      `address ${Interface.Address} is in use by another container. Stop that container, or choose a different address`,
     );
   if (rivalOf(request, overlay) !== undefined) return;
   const rivals = [...(dockerPartOf(row)?.rivals ?? []), { NetworkID, EndpointID, Interface }];
@@ -151,7 +151,7 @@ function addressOf(wanted: PluginRequest["Interface"]): Cidr | undefined {
   const text = wanted.Address;
   const address = text === undefined ? undefined : parseAddressWithPrefix(text);
   if (text !== undefined && address === undefined)
-    throw wrongValue("Interface.Address", text, "an address with its prefix");
+    throw wrongValue("Interface.Address", text, "an address with a prefix length");
   return address;
 }
 
@@ -212,7 +212,7 @@ async function prepareStart(
   const container = await adapter.containerOfEndpoint(request.NetworkID ?? "", endpointOf(request));
   // Refuse the start if the labels are unknown, because they may name routes that the container must have.
   if (container === undefined && wasUp)
-    throw dockerRefusal("Docker did not report the container's labels in time. Start it again");
+    throw dockerRefusal("Docker did not report the container's labels in time. Start the container again");
   await promoteRival(request, overlay, signal);
   const before = existingRowOf(request, overlay);
   const port = before.hostInterface;
@@ -278,7 +278,7 @@ async function assertNotAttached(
     if ((await kernel.namespaceOfSandbox(sandbox))?.identity !== attached.inside?.identity) continue;
     if ((await kernel.locatePort(attached.hostInterface)) !== "gone")
       throw dockerRefusal(
-        `${name} has the interface ${attached.interface} from weave attach. Add this network with weave attach too, or run weave detach ${name} first`,
+        `${name} already has interface ${attached.interface}, which was added by weave attach. Use weave attach to add this network too, or run weave detach ${name} first`,
       );
   }
 }
@@ -302,7 +302,7 @@ async function sandboxFor(
   // has routes through the host.
   const preferred = row.network === defaultNetwork ? ranks : [...ranks.slice(1), 0];
   const rank = preferred.find((free) => !answered.some((taken) => taken.rank === free));
-  if (rank === undefined) throw dockerRefusal(`a container can be on at most ${ranks.length} networks of weave`);
+  if (rank === undefined) throw dockerRefusal(`a container can be on at most ${ranks.length} weave networks`);
   // Choose the multicast interface now, because programs join their groups as soon as they start. multicast-routes.ts
   // corrects a wrong guess later.
   const isFirst = container === undefined || container.multicastNetwork === request.NetworkID;
@@ -337,7 +337,7 @@ function assertListsTakeEffect(row: EndpointRow, container: StartingContainer, {
   );
   const [ofNetwork] = containers.allowlists.of([row, ...networks]);
   const list = labels?.[egressLabel] === undefined ? ofNetwork : ({ scope: "container", name } as const);
-  const others = ownNetworks.map((network) => `the network ${network.name}`);
+  const others = ownNetworks.map((network) => `network ${network.name}`);
   if (list !== undefined) assertNoOtherNetworks(name, list, others);
 }
 
@@ -349,7 +349,7 @@ function assertRoutesTakeEffect(row: EndpointRow, container: StartingContainer):
   const egressNetwork = egressNetworkOf(container);
   if (!isPinned(row) || egressNetwork === undefined) return;
   throw dockerRefusal(
-    `${container.name} has the route default, but its packets could leave by Docker's network ${egressNetwork}. Take it off that network, or make that network internal`,
+    `${container.name} has weave.route=default, but its packets could leave through Docker network ${egressNetwork}. Disconnect it from that network, or make the network internal`,
   );
 }
 

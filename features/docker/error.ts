@@ -13,5 +13,5 @@ export function dockerRefusal(text: string): WeaveError {
  * a Compose file.
  */
 export function unsupportedInDocker(why: string, option: string, inCompose: string): Error {
-  return dockerRefusal(`${why}. Leave out ${option}. In Compose, remove ${inCompose}`);
+  return dockerRefusal(`${why}. Omit ${option}. In Compose, remove ${inCompose}`);
 }

@@ -85,7 +85,7 @@ export class FirstQueries {
     const sandboxFile = this.#platform.pathInDocker(key);
     if (sandboxFile === undefined)
       throw new Error(
-        "the router cannot see the process dockerd. Run the router in the host's PID namespace, or use Docker 28 or later",
+        "the router cannot see the dockerd process. Run the router in the host's PID namespace, or use Docker 28 or later",
       );
     const { passed } = await this.#platform.raiseBarrier({
       sandboxFile,
@@ -109,13 +109,13 @@ export class FirstQueries {
     const { message } = error;
     const subject = row.description ? `${row.description.name}, which has` : "a container that may have";
     if (this.#overlay.containers.allowlists.mayBeRestricted(row))
-      throw dockerRefusal(`cannot shut Docker's resolver for ${subject} an allowlist (${egressLabel}): ${message}`);
+      throw dockerRefusal(`cannot block Docker's resolver for ${subject} an allowlist (${egressLabel}): ${message}`);
     this.#event(event("warn", "docker-dns-incomplete", { reason: message }));
   }
 
   async #blockNow(row: EndpointRow, key: string): Promise<void> {
     const namespace = await this.#overlay.containers.kernel.namespaceOfSandbox(key);
-    if (namespace === undefined) throw new Error("its network namespace has ended");
+    if (namespace === undefined) throw new Error("its network namespace no longer exists");
     await this.#blockIfRestricted(row, key, {
       id: row.description?.id ?? (await this.#containerIn(namespace)),
       ...namespace,
@@ -141,7 +141,7 @@ export class FirstQueries {
     assertNoOtherNetworks(
       stored.get(id)?.name ?? id,
       list,
-      others.map((name) => `the network ${name}`),
+      others.map((name) => `network ${name}`),
     );
     await kernel.writeInside(netns, egressLabel, resolverBlock);
     return true;
@@ -181,7 +181,7 @@ export class FirstQueries {
     if (container === undefined && description === undefined && isRuledOut()) return undefined;
     if (container === undefined || others.length > 0)
       throw new Error(
-        "the router does not find the container's first process. Use the runtime runc, or Docker 28 or later",
+        "the router cannot find the container's init process. Use the runc runtime, or Docker 28 or later",
       );
     return container;
   }
@@ -194,8 +194,6 @@ export class FirstQueries {
     const path = (await this.#overlay.containers.kernel.namespacesByIdentity()).get(identity) ?? "";
     const id = this.#adapter.files.containerOf(path);
     if (id !== undefined) return id;
-    throw new Error(
-      "the router does not find the container's first process. Run the router in the host's PID namespace",
-    );
+    throw new Error("the router cannot find the container's init process. Run the router in the host's PID namespace");
   }
 }

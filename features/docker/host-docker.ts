@@ -45,7 +45,7 @@ export class HostDocker implements Feature {
       if (call === "Plugin.Activate") await this.#overlay.oneAddress.showWhileDockerStarts();
       const answer = await answerDocker(call, request, this.#overlay, signal);
       if (answer === undefined)
-        throw apiError("API_NOT_FOUND", `there is no /${call}; api/openapi.yaml describes the API`, { path: call });
+        throw apiError("API_NOT_FOUND", `unknown API path /${call}; see api/openapi.yaml`, { path: call });
       // Update the DNS redirection before answering `Join`, so that it is in place for the container's first query.
       if (call === "NetworkDriver.Join") await this.#dns?.redirection.reconcile();
       return { ...answer };
@@ -58,7 +58,7 @@ export class HostDocker implements Feature {
   readonly #network: DockerNetworkKeeper;
   readonly #dnsTakeOver: Controller;
   readonly #networksFollower: Controller;
-  readonly #creations = new BackgroundJobs("the mesh's networks for those of Docker");
+  readonly #creations = new BackgroundJobs("the mesh networks that back Docker networks");
   readonly #rulesCheck: Controller;
   /** Whether Docker's own firewall rules are missing. */
   #areRulesGone = false;
@@ -103,13 +103,13 @@ export class HostDocker implements Feature {
     this.#network = new DockerNetworkKeeper({ ...context, adapter, platform, socket });
     const { starts, networkChanges } = adapter;
     this.#dnsTakeOver = context.controllers.add({
-      name: "the DNS sockets inside Docker's containers",
+      name: "the DNS sockets inside Docker containers",
       warningKind: this.warningKind,
       inputs: { starts },
       apply: () => resolvers?.takeOver(),
     });
     this.#networksFollower = context.controllers.add({
-      name: "the list of Docker's networks, and the rules that pass its firewall",
+      name: "the list of Docker networks and the exceptions to Docker's firewall",
       warningKind: this.warningKind,
       inputs: { starts, networkChanges },
       apply: () => adapter.isUp && Promise.all([adapter.networks.including([]), context.allowForwarding()]),
@@ -154,7 +154,7 @@ export class HostDocker implements Feature {
    */
   namesProblem(): string | undefined {
     if (this.#hasReadAll || this.#dns === undefined || !this.#hasContainers()) return undefined;
-    return "Docker has not reported its containers yet, so they do not find the mesh's names";
+    return "Docker has not reported its containers yet, so they cannot resolve mesh DNS names";
   }
 
   /**

@@ -25,7 +25,7 @@ interface Plan {
 }
 
 export class MulticastRoutes implements NamespaceOwner<Plan> {
-  readonly name = "the routes for multicast";
+  readonly name = "the multicast routes";
   readonly #networks: Pick<Networks, "find">;
 
   constructor(networks: Pick<Networks, "find">) {

@@ -34,7 +34,7 @@ export class DockerNetworkKeeper {
     const { starts, networkChanges } = deps.adapter;
     const subnet = derived({ owners: deps.revisions.owners }, () => subnetOfWeave(deps));
     this.#controller = deps.controllers.add({
-      name: "Docker's network weave",
+      name: "the weave network in Docker",
       warningKind: "containers",
       enforces: [],
       inputs: { subnet, starts, networkChanges, retries: this.#retries },

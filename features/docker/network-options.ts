@@ -23,7 +23,7 @@ const yes = /^(1|t|true)$/i;
 const driverOptions = new Map<string, { readonly accepts: (value: string) => boolean; readonly instead?: string }>([
   [
     mtuOption,
-    { accepts: (value) => /^\d+$/.test(value) && Number(value) >= 576, instead: "Use a number of at least 576" },
+    { accepts: (value) => /^\d+$/.test(value) && Number(value) >= 576, instead: "Use a value of at least 576" },
   ],
   // Docker itself acts on the next two options.
   ["com.docker.network.enable_ipv4", { accepts: (value) => yes.test(value) }],
@@ -33,18 +33,18 @@ const driverOptions = new Map<string, { readonly accepts: (value: string) => boo
   ["com.docker.network.bridge.default_bridge", { accepts: (value) => !yes.test(value) }],
   [
     "com.docker.network.bridge.enable_icc",
-    { accepts: (value) => yes.test(value), instead: "Separate its containers with a network policy" },
+    { accepts: (value) => yes.test(value), instead: "Use a network policy to isolate containers from each other" },
   ],
   [
     "com.docker.network.bridge.enable_ip_masquerade",
     {
       accepts: (value) => yes.test(value),
-      instead: "For a network without access to the outside use --internal, in Compose `internal: true`",
+      instead: "For a network without external access, use --internal (`internal: true` in Compose)",
     },
   ],
   [
     "com.docker.network.bridge.host_binding_ipv4",
-    { accepts: (value) => value === "0.0.0.0", instead: "Name the address in each --publish, in Compose in `ports`" },
+    { accepts: (value) => value === "0.0.0.0", instead: "Specify the address in each --publish (`ports` in Compose)" },
   ],
   // This option is accepted for compatibility with Weave Net.
   ["works.weave.multicast", { accepts: (value) => value === "" || yes.test(value) }],
@@ -67,7 +67,7 @@ export function createNetwork(request: PluginRequest, overlay: DockerOverlay): o
     throw unsupportedInDocker(why, `--opt ${option}`, `\`${option}\` from \`driver_opts\``);
   }
   if (request.IPv6Data.length > 0 && !carriesIpv6(Math.min(overlay.mtu, Number(given[mtuOption] ?? overlay.mtu))))
-    throw unsupportedInDocker("IPv6 needs an MTU of at least 1280", "--ipv6", "`enable_ipv6`");
+    throw unsupportedInDocker("IPv6 requires an MTU of at least 1280", "--ipv6", "`enable_ipv6`");
   return {};
 }
 
@@ -85,7 +85,7 @@ function unlockPool(request: PluginRequest, { pools }: DockerOverlay): void {
 function checkPools(request: PluginRequest, overlay: DockerOverlay): void {
   const [ipv4, ...more] = request.IPv4Data;
   if (ipv4 === undefined)
-    throw unsupportedInDocker("a network of weave always has IPv4", "--ipv4=false", "`enable_ipv4`");
+    throw unsupportedInDocker("IPv4 cannot be disabled on a weave network", "--ipv4=false", "`enable_ipv4`");
   const space = ipv4.AddressSpace;
   if (space === noAddressSpace) return;
   if (space !== addressSpace) {
@@ -95,14 +95,18 @@ function checkPools(request: PluginRequest, overlay: DockerOverlay): void {
     );
   }
   if (more.length > 0)
-    throw unsupportedInDocker("a network of weave has one IPv4 subnet", "the second --subnet", "it from `ipam.config`");
+    throw unsupportedInDocker(
+      "a weave network can have only one IPv4 subnet",
+      "the second --subnet",
+      "it from `ipam.config`",
+    );
   if (Object.keys(ipv4.AuxAddresses).length > 0) {
-    const why = "weave reserves no single addresses. Keep them free with --ip-range, in Compose `ip_range`";
+    const why = "weave cannot reserve individual addresses. To keep them free, use --ip-range (`ip_range` in Compose)";
     throw unsupportedInDocker(why, "--aux-address", "`aux_addresses`");
   }
   const subnet = parseCidr(ipv4.Pool ?? "");
   const due = () => ipv6PoolFor(subnet?.prefixLength ? subnet : undefined, overlay);
   if (request.IPv6Data.every((pool) => pool.Pool === due())) return;
-  const why = `the IPv6 subnet of this network ${subnet?.prefixLength ? `must be ${due()}, which is the default` : "follows from its IPv4 subnet"}`;
+  const why = `the IPv6 subnet of this network ${subnet?.prefixLength ? `must be ${due()}, which is the default` : "is derived from its IPv4 subnet"}`;
   throw unsupportedInDocker(why, "the IPv6 --subnet", "it from `ipam.config`");
 }

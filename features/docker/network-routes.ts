@@ -28,7 +28,7 @@ interface Plan {
 }
 
 export class NetworkRoutes implements NamespaceOwner<Plan> {
-  readonly name = "the routes of the network weave";
+  readonly name = "the routes for the weave network";
   readonly #overlay: ContainerOverlay;
   readonly #networks: Pick<KnownNetworks, "names">;
   /** The containers (by sandbox key) for which Docker is waiting for the response to its call `Join`. */

@@ -130,7 +130,7 @@ export class OneAddress implements NamespaceOwner<Plan> {
       ({ device, address }) => device === name && shown.addresses.includes(ipOf(address)),
     );
     if (!mesh.some(({ address }) => ipOf(address) === shown.addresses[0]))
-      throw new Error(`its interface ${name} lacks the address ${shown.addresses[0]}. Restart the container`);
+      throw new Error(`its interface ${name} is missing the address ${shown.addresses[0]}. Restart the container`);
     // An allowlist masquerades DNS queries. When an address is renewed, the kernel forgets the connections that are
     // masqueraded to it, so a query that is under way would lose its response.
     return hiddenBehind(link, mesh, { renewsOriginal: !plan.hasAllowlist });

@@ -48,7 +48,7 @@ export class DockerResolvers implements NamespaceOwner<string> {
   readonly name = "the redirection of DNS queries";
   /** Advances when the kernel begins or ceases to refuse the redirection in a container. */
   readonly refusals = new Revision();
-  readonly #stops = new BackgroundJobs("the DNS server inside Docker's containers");
+  readonly #stops = new BackgroundJobs("the DNS server inside Docker containers");
   readonly #server: DnsServer;
   readonly #overlay: ResolversDeps;
   /** For each sandbox in which the DNS server could not be set up, the reason. */
@@ -174,15 +174,15 @@ export class DockerResolvers implements NamespaceOwner<string> {
     const needy = rows.find((row) => row.inside && this.needsRedirection(row));
     const container = needy && this.#overlay.adapter.containers.get(visibleContainerId(needy));
     if (container === undefined || container.dnsServers.includes(linkLocalAddress)) return undefined;
-    const remedy = `Add "dns: ${linkLocalAddress}" to its service, or use --dns ${linkLocalAddress}`;
+    const remedy = `Add "dns: ${linkLocalAddress}" to its Compose service, or use --dns ${linkLocalAddress}`;
     if (rows.some(isPinned) && container.dnsServers.length === 0)
-      return `the container ${container.name} asks the host's DNS servers through its route default, which does not lead to private addresses. ${remedy}`;
+      return `container ${container.name} queries the host's DNS servers through its weave.route=default route, which cannot reach private addresses. ${remedy}`;
     if (rows.every(({ network }) => network === defaultNetwork)) return undefined;
     if (!this.#failures.has(key) && !this.#hasStartedLate(key, rows)) return undefined;
     const problem = this.#failures.has(key)
-      ? `does not find names of other hosts: ${this.#failures.get(key)}`
-      : "may not find names of other hosts in its first second, because Docker is older than release 28";
-    return `the container ${container.name} ${problem}. ${remedy}`;
+      ? `cannot resolve names from other hosts: ${this.#failures.get(key)}`
+      : "may fail to resolve names from other hosts for the first second after it starts, because Docker is older than version 28";
+    return `container ${container.name} ${problem}. ${remedy}`;
   }
 
   /**

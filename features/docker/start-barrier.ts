@@ -58,7 +58,7 @@ export async function raiseBarrier(barrier: Barrier): Promise<{ readonly passed:
     closeSync(file);
     rmSync(sandboxFile);
     throw new Error(
-      `cannot take a lease on ${sandboxFile}: ${describeErrno(errno).text}. Check the sysctl fs.leases-enable`,
+      `cannot acquire a lease on ${sandboxFile}: ${describeErrno(errno).text}. Check the fs.leases-enable sysctl`,
     );
   }
   await renameLink(interfaceName, hiddenName).catch((error: Error) => {

@@ -98,7 +98,7 @@ export class SwarmIsolation {
       if (isUnisolated !== undefined) this.#doneFor = bridge;
       this.problem = undefined;
     } catch (error) {
-      this.problem = `Swarm's containers on ${egressBridge} can reach each other: ${(error as Error).message}`;
+      this.problem = `Swarm containers on ${egressBridge} can reach each other: ${(error as Error).message}`;
     }
   });
 }

@@ -24,31 +24,35 @@ export function explainEnforcement(outcome: HostOutcome | undefined, circumstanc
     reason,
     remedy,
   });
-  if (outcome === undefined) return pending("not-asked", "has not been asked yet", "To ask it, run weave status.");
+  if (outcome === undefined) return pending("not-asked", "has not been queried yet", "Run weave status to query it.");
   const { state, cause, reasons } = outcome;
   const details = reasons.length > 0 ? ` (${reasons.join("; ")})` : "";
   if (state === "applied") return { state: "enforced", cause: null, reason: null, remedy: null };
   if (state === "unreachable") {
-    const remedy = `It catches up when it reconnects. If it is gone for good, run weave host rm ${name}.`;
+    const remedy = `It will catch up when it reconnects. If it is permanently offline, run weave host rm ${name}.`;
     return { state: "offline", cause: "offline", reason: "is offline", remedy };
   }
   if (state === "failed" || cause === "failing") {
-    const remedy = `Run weave doctor on ${name} and fix the cause; its router keeps retrying.`;
+    const remedy = `Run weave doctor on ${name} and fix the cause; its router will keep retrying.`;
     return { state, cause: "failure", reason: `has failed${details}`, remedy };
   }
   if (cause === "silent")
-    return pending("silent", "does not answer", `Run weave status on ${name}, and weave launch if its router is down.`);
+    return pending(
+      "silent",
+      "is not responding",
+      `Run weave status on ${name}. If its router is down, run weave launch.`,
+    );
   if (cause === undefined)
     return pending("busy", `is still working${details}`, `Run weave status --ready --wait 60s on ${name}.`);
   // A host with the previous recovery key may still take this host for an admin, and yet refuse its new records.
   if (hasNewKey && (isOtherKeySeen || (isAdmin && cause === "not-admin"))) {
-    const remedy = `Run weave admin trust FINGERPRINT on ${name}, with the fingerprint from weave host ls --json on this host.`;
-    return pending("old-key", "has not accepted the new recovery key", remedy);
+    const remedy = `Get the fingerprint from weave host ls --json on this host, then run weave admin trust FINGERPRINT on ${name}.`;
+    return pending("old-key", "does not trust the new recovery key yet", remedy);
   }
   if (isAdmin && cause === "not-admin") {
-    const remedy = `Run weave status on ${name}. If it has a new recovery key, this host must accept that with weave admin trust FINGERPRINT.`;
-    return pending("not-admin", "does not accept this host as an admin", remedy);
+    const remedy = `Run weave status on ${name}. If it has a new recovery key, run weave admin trust FINGERPRINT on this host to trust that key.`;
+    return pending("not-admin", "does not recognize this host as an admin", remedy);
   }
-  const remedy = `Run weave doctor on ${name}: a slow connection or a wrong clock delays records.`;
-  return pending("missing-record", "has not received the change, or has refused it", remedy);
+  const remedy = `Run weave doctor on ${name}: a slow connection or an incorrect clock can delay changes.`;
+  return pending("missing-record", "has not received the change or has rejected it", remedy);
 }

@@ -11,13 +11,13 @@ import { Monitor } from "./monitor.ts";
 const enforcementMetrics = [
   gauge<EnforcementView>(
     "enforcement_hosts",
-    "Hosts by whether they enforce the mesh's policies, removals and revocations. Only admins export it.",
+    "Hosts by whether they are enforcing the mesh's policies, removals and revocations. Exported only by admin hosts.",
     ["state"],
     ({ hosts }) => enforcementStates.map((state) => [hosts.filter((host) => host.state === state).length, { state }]),
   ),
   gauge<EnforcementView>(
     "enforcement_missing",
-    "1 for each reachable host that does not enforce them. Only admins export it.",
+    "1 for each reachable host that is not enforcing the mesh's policies, removals and revocations. Exported only by admin hosts.",
     ["name", "cause"],
     ({ hosts }) =>
       hosts.flatMap(({ name, state, cause }) =>

@@ -194,7 +194,7 @@ test("packets keep their verdict when the rules change before the counters are r
 
 test("counting begins once the kernel accepts the rules, and resumes after each flush", async () => {
   const host = await launch(undefined, true);
-  await expect(host.lastHour()).rejects.toThrow("this host counts no flows: no memory");
+  await expect(host.lastHour()).rejects.toThrow("this host is not counting flows: no memory");
   host.kernel.refusesRules = false;
   for (const name of ["first", "second"]) {
     host.kernel.isCounting = false;

@@ -169,7 +169,7 @@ export class HostFlows {
     const reader = this.#reader;
     const verdicts = this.#verdicts;
     this.#readAfterChange = deps.controllers.add({
-      name: "the record of flows",
+      name: "the flow record",
       warningKind: "policy",
       enforces: [],
       inputs: { changes: this.#changes },
@@ -297,7 +297,7 @@ export class HostFlows {
       await this.#reader.read().catch(() => ignoreError("flows-are-read-again"));
     else await this.#readIfCounting();
     const { problem, beganAt } = this.#reader;
-    if (problem !== "") throw apiError("FLOWS_NOT_COUNTED", `this host counts no flows: ${problem}`);
+    if (problem !== "") throw apiError("FLOWS_NOT_COUNTED", `this host is not counting flows: ${problem}`);
     const now = this.#deps.clock.now();
     const all = this.#table.list(now);
     const flows = all.filter(this.#selector(all, request)).filter(({ lastAt }) => isInPeriod(now - lastAt, request));
@@ -412,7 +412,7 @@ export class HostFlows {
       week.miss("there were more distinct connections at once than the kernel could count");
     this.#lost = counts.lost;
     if (hasSkippedDatagrams)
-      week.miss("under heavy UDP traffic only a sample of the datagrams between containers was counted");
+      week.miss("UDP traffic was heavy, so only a sample of the datagrams between containers was counted");
   }
 
   /**
@@ -429,7 +429,7 @@ export class HostFlows {
         this.#week.add({ ...view, to: { ...view.to, name: dnsNameText(name) } });
       if (names.length > namesMax)
         this.#week.miss(
-          `${from.name} got one address for more than ${namesMax} names, and only the latest are recorded`,
+          `${from.name} resolved more than ${namesMax} names to the same address, and only the most recent were recorded`,
         );
     }
     this.#week.add(view);
@@ -490,7 +490,7 @@ export class HostFlows {
       this.#fileProblem = undefined;
     } catch (error) {
       const reason = (error as Error).message;
-      this.#fileProblem = `cannot ${verb} the week's record of connections: ${reason}. Check the disk of ${this.#deps.file}`;
+      this.#fileProblem = `cannot ${verb} the 7-day connection history: ${reason}. Check the disk that contains ${this.#deps.file}`;
       this.#deps.event(event("warn", "flow-record-failed", { reason }));
     }
   }

@@ -41,7 +41,7 @@ const IPPROTO_TCP = 6;
 
 export class FlowReader {
   /** The reason why no flows are counted. The string is empty while the kernel counts. */
-  problem = "the router is launched with --no-flows";
+  problem = "the router was launched with --no-flows";
   /** When the counting began, or resumed after a failure. */
   beganAt: Millis = 0;
   /** The number of counters in the last reading. */

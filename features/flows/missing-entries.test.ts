@@ -32,7 +32,7 @@ test.each([
   "[fd00:ec2::254]:80",
   "[64:ff9b::a9fe:a9fe]:80",
 ])("%s gets a warning about metadata instead of a command", (entry) => {
-  expect(verdictFor(entry)).toEqual({ remedy: expect.stringContaining(`${entry} may be a cloud's metadata service`) });
+  expect(verdictFor(entry)).toEqual({ remedy: expect.stringContaining(`${entry} may be a cloud metadata service`) });
 });
 
 test("a query for the runtime's name for the host gets advice, because no entry makes that name resolve", () => {

@@ -18,7 +18,7 @@ export function isValidMissing({ name, entry }: MissingEntry): boolean {
 
 /** Returns the fields of a flow's verdict for the entries that its lists lack. */
 export function verdictLacking(entries: readonly MissingEntry[]): Pick<FlowView, "missing" | "remedy"> {
-  if (!entries.every(isValidMissing)) return { remedy: "No allowlist entry can name this destination" };
+  if (!entries.every(isValidMissing)) return { remedy: "No allowlist entry can match this destination" };
   const [remedy] = entries.flatMap(({ entry }) => adviceInsteadOf(entry) ?? []);
   return remedy === undefined ? { missing: entries.map((entry) => ({ ...entry, state: "missing" })) } : { remedy };
 }
@@ -28,10 +28,10 @@ function adviceInsteadOf(text: string): string | undefined {
   const entry = parseEntry(text);
   // The owner of a listed name can point it at this address, so the flow may show a harmless name.
   if (entry && "network" in entry && isMetadataAddress(ipOf(entry.network)))
-    return `${text} may be a cloud's metadata service, which hands out the host's credentials. Allow it only for code that you trust`;
+    return `${text} may be a cloud metadata service, which exposes the host's credentials. Allow it only for code that you trust`;
   // Only a container that lacks the name in /etc/hosts asks DNS for it. The entry would open every port of the host.
   if (hostNames.includes(text))
-    return `No DNS server has this name. Create the container with --add-host ${text}:host-gateway, and list ${text}:PORT`;
+    return `No DNS server can resolve this name. Create the container with --add-host ${text}:host-gateway, and add ${text}:PORT to the allowlist`;
   return undefined;
 }
 

@@ -86,11 +86,11 @@ export class OtherRecords {
       const { heading, flows: read, invalid } = readLines(new TextDecoder().decode(page), pageHeading);
       if (heading?.state !== "answered") return emptyRecord(host, heading?.state ?? "silent");
       const valid = read.filter(({ from, to }) => from.host === host.id || to.host === host.id);
-      if (invalid > 0 || valid.length < read.length) own.add("the host reported connections that are not valid");
+      if (invalid > 0 || valid.length < read.length) own.add("the host reported invalid connections");
       budget.bytes -= page.length;
       if (budget.bytes >= 0) pushAll(flows, valid);
       const isCut = budget.bytes < 0 || (heading.next !== undefined && pages === pagesMax);
-      if (isCut) own.add("the answer had no room for all connections of this host");
+      if (isCut) own.add("the response was too large to include all of this host's connections");
       if (isCut || heading.next === undefined) {
         const { watchedMs, incomplete } = heading;
         return { ...emptyRecord(host, "answered"), watchedMs, incomplete: [...incomplete, ...own], flows };

@@ -98,8 +98,8 @@ test("neither a scan nor jobs with ever new names displace other connections, an
   const kept = record.page(date).flows.map((seen) => ({ ...seen, firstMs: 0, lastMs: 0 }));
   expect(kept).toEqual(expect.arrayContaining(usual));
   expect(record.incomplete.toSorted()).toEqual([
-    "the record had no room for all connections of containers that have ended",
-    "the record had no room for all unanswered connections of scanner",
+    "the history was too full to record all connections from containers that have exited",
+    "the history was too full to record all unanswered connections from scanner",
   ]);
   record.advance(weekMs + 1);
   record.tidy();
@@ -158,7 +158,7 @@ test("a damaged line of the file costs only itself, and is reported", () => {
       const at = place % lines.length;
       const record = restored(lines.with(at, damage(lines[at]!)).join("\n"));
       expect(record.page(date).flows).toHaveLength(lines.length - (at === 0 ? 1 : 2));
-      expect(record.incomplete).toEqual(["a part of the record's file was damaged"]);
+      expect(record.incomplete).toEqual(["part of the history file was corrupted"]);
     }),
   );
 });
@@ -213,11 +213,11 @@ test.each([
   const honest = flow(container("web"));
   expect(await fetched(() => recordedLinesOf(heading, [forged, honest]))).toMatchObject({
     flows: [honest],
-    incomplete: ["the host reported connections that are not valid"],
+    incomplete: ["the host reported invalid connections"],
   });
 });
 
 test("a host's endless pages find an end", async () => {
   const { incomplete } = await fetched(() => recordedLinesOf({ ...heading, next: "more" }, []));
-  expect(incomplete).toEqual(["the answer had no room for all connections of this host"]);
+  expect(incomplete).toEqual(["the response was too large to include all of this host's connections"]);
 });

@@ -27,7 +27,7 @@ const pausesMax = 256;
 const pauseMsMax: Millis = 52 * weekMs;
 /** The bytes reserved for what is added to a connection's line when it is written: two ages, and the `ended` flags. */
 const laterBytes = 96;
-const furtherReasons = "further connections are missing for similar reasons";
+const furtherReasons = "additional connections are missing for similar reasons";
 
 interface Row {
   readonly flow: Omit<RecordedFlowView, "firstMs" | "lastMs">;
@@ -189,7 +189,7 @@ export class WeekRecord {
     this.#pauses = stored?.pauses.map(({ agoMs, lengthMs }) => ({ at: this.#now - agoMs, lengthMs })) ?? [];
     for (const { text: reason, agoMs } of stored?.reasons ?? []) this.#reasons.set(reason, this.#now - agoMs);
     for (const flow of flows) this.add(flow);
-    if (stored === undefined || invalid > 0) this.miss("a part of the record's file was damaged");
+    if (stored === undefined || invalid > 0) this.miss("part of the history file was corrupted");
     this.#now = 0;
   }
 
@@ -238,9 +238,11 @@ export class WeekRecord {
     const claim = { owner: this.#deps.hasEnded(owner) ? "" : flowEndKey(owner), size, isMinor };
     for (const { flow } of this.#rows.set(key, row, claim)) {
       const loser = chargedEndOf(flow);
-      const whose = this.#deps.hasEnded(loser) ? "containers that have ended" : (loser.name ?? "unknown addresses");
+      const whose = this.#deps.hasEnded(loser) ? "containers that have exited" : (loser.name ?? "unknown addresses");
       const connections = flow.answered ? "connections" : "unanswered connections";
-      this.miss(`the record had no room for all ${flow.protocol === "dns" ? "DNS queries" : connections} of ${whose}`);
+      this.miss(
+        `the history was too full to record all ${flow.protocol === "dns" ? "DNS queries" : connections} from ${whose}`,
+      );
     }
   }
 }

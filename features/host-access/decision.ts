@@ -92,7 +92,7 @@ const model: Model = {
     if (!isBridge(exit)) return undefined;
     if (!snapshot.get(meshState).isRouted) return blockedReply(snapshot, hop, client);
     if (entry.kind !== "host") return undefined;
-    const sentence = `${host.name} accepts no packets from containers, not even replies, because the mesh is routed`;
+    const sentence = `${host.name} does not accept any packets from containers, even replies, because the mesh is routed`;
     return denied("not_exposed", host, sentence, "Connect from a container");
   },
 
@@ -136,10 +136,10 @@ function arriving(snapshot: Snapshot, guard: Guard, { host, entry, exit, origina
   const isAlwaysChecked = exit.kind !== "host" || (familyOf(source) === "IPv6" && guard.delegated.length === 0);
   const isChecked = isAlwaysChecked || (back !== undefined && (back !== actual || isOverlayDevice(back)));
   if (isChecked && isInMeshRange(mesh, source) && !guard.delegated.includes(source))
-    return denied("forged_source", host, `${source} is an address of the mesh, and cannot come from outside`);
+    return denied("forged_source", host, `${source} is a mesh address, so it is not a valid source outside the mesh`);
   const isNamed = guard.origins.some(({ origin }) => isInOrigin(origin, source)) || isInIntervals(guard.twoWay, source);
   if (!isNamed || !isInMeshRange(mesh, destination) || actual === undefined || back === actual) return undefined;
-  return denied("forged_source", host, `the route from ${host.name} to ${source} does not lead through ${actual}`);
+  return denied("forged_source", host, `the route from ${host.name} to ${source} does not go through ${actual}`);
 }
 
 /** `deliveredRules`. */
@@ -190,7 +190,7 @@ function closedByFirewalld(guard: Guard, { host, entry, packet, translatedBy }: 
     .filter((allowed) => allowed.protocol === portProtocols[protocol])
     .some(({ ports }) => ports === undefined || (ports.from <= port && port <= ports.to));
   if (isZoned || isOpen) return undefined;
-  const remedy = `To open it to the mesh, run on ${host.name}, with and without --permanent: firewall-cmd --zone=trusted --add-port=PORT/${protocol}`;
+  const remedy = `To open the port to the mesh, run this command on ${host.name}, once with --permanent and once without: firewall-cmd --zone=trusted --add-port=PORT/${protocol}`;
   return denied("not_exposed", host, `firewalld on ${host.name} does not allow the port`, remedy);
 }
 
@@ -238,8 +238,8 @@ function blockedReply(snapshot: Snapshot, hop: Hop, client: string): Denial | un
   return denied(
     "not_exposed",
     host,
-    `${host.name} has no approved route for the replies to ${client}`,
-    `If weave route ls shows an unapproved two-way route of ${host.name}, approve or remove it. Otherwise run ${exposeCommand(mesh, networkAtSide(exit) ?? 0)} there`,
+    `${host.name} has no approved route for replies to ${client}`,
+    `If weave route ls shows an unapproved two-way route on ${host.name}, approve or remove it. Otherwise, run ${exposeCommand(mesh, networkAtSide(exit) ?? 0)} on that host`,
   );
 }
 
@@ -249,7 +249,7 @@ function missingRoute(snapshot: Snapshot, { host, exit, packet: { destination },
   const network = networkAtSide(exit);
   if (network === undefined || translatedBy !== undefined || !isInMeshRange(mesh, destination)) return undefined;
   if (hasBridgeRoute(snapshot, host.key, network, destination) !== false) return undefined;
-  const remedy = `Run ${exposeCommand(mesh, network)} on ${host.name}, with an address in that subnet`;
+  const remedy = `Run ${exposeCommand(mesh, network)} on ${host.name} with an address in that subnet`;
   return denied("no_route", host, `${host.name} has no route to ${destination}`, remedy);
 }
 
@@ -264,7 +264,11 @@ function withoutGuard(mesh: MeshModel, hop: Hop): Denial | undefined {
 /** The stage `input_access` of datapath/kernel/routed-rules.ts. */
 function inRoutedMesh({ host, entry, exit, packet }: Hop): Denial | undefined {
   if (!isBridge(entry) || exit.kind !== "host" || packet.destination === linkLocalAddress) return undefined;
-  return denied("not_exposed", host, `${host.name} accepts no connections from containers, because the mesh is routed`);
+  return denied(
+    "not_exposed",
+    host,
+    `${host.name} does not accept connections from containers, because the mesh is routed`,
+  );
 }
 
 const exposeCommand = (mesh: MeshModel, network: number) =>
@@ -278,7 +282,7 @@ function hostRefusal(mesh: MeshModel, guard: Guard | undefined, hop: Hop): Denia
   const network = networkAtSide(entry);
   if (network === undefined) {
     const command = exposeCommand(mesh, mesh.hostAddressAt(packet.destination)?.network ?? 0);
-    const sentence = `${host.name} accepts no connections from ${packet.source} at its address on the mesh`;
+    const sentence = `${host.name} does not accept connections from ${packet.source} on its mesh address`;
     return denied("not_exposed", host, sentence, `Run ${command} --from ${originOf(hop)} on ${host.name}`);
   }
   const isOwn = ({ bridge, address }: Guard["exposed"][number]) =>
@@ -286,9 +290,9 @@ function hostRefusal(mesh: MeshModel, guard: Guard | undefined, hop: Hop): Denia
   const exposed = guard?.exposed.find(isOwn)?.address;
   if (exposed !== undefined)
     return denied("not_exposed", host, `${host.name} is not exposed at ${packet.destination}`, `Connect to ${exposed}`);
-  const from = network === 0 ? "the mesh" : `the network ${networkName(mesh, network)}`;
+  const from = network === 0 ? "the mesh" : `network ${networkName(mesh, network)}`;
   const remedy = `To allow them, run ${exposeCommand(mesh, network)} on ${host.name}`;
-  return denied("not_exposed", host, `${host.name} accepts no connections from ${from}`, remedy);
+  return denied("not_exposed", host, `${host.name} does not accept connections from ${from}`, remedy);
 }
 
 function forwardingRefusal(mesh: MeshModel, hop: Hop): Denial {
@@ -297,13 +301,23 @@ function forwardingRefusal(mesh: MeshModel, hop: Hop): Denial {
   if (network !== undefined && "endpoint" in entry) return separation(mesh, entry.endpoint, packet.destination);
   if (network !== undefined) {
     const remedy = `Publish the port, or run ${exposeCommand(mesh, network)} --from ${originOf(hop)} on ${host.name}`;
-    return denied("not_exposed", host, `${host.name} lets no connections from ${packet.source} into the mesh`, remedy);
+    return denied(
+      "not_exposed",
+      host,
+      `${host.name} does not allow connections from ${packet.source} into the mesh`,
+      remedy,
+    );
   }
   if (!isBridge(entry))
-    return denied("not_exposed", host, `${host.name} forwards from ${interfaceAt(entry)} only into the mesh`);
+    return denied("not_exposed", host, `${host.name} forwards traffic from ${interfaceAt(entry)} only into the mesh`);
   if (hop.translatedBy !== undefined) return hostRefusal(mesh, undefined, { ...hop, packet: original });
-  const remedy = "Announce a route to it: see weave route add --help";
-  return denied("not_exposed", host, `${host.name} does not forward from the mesh to ${packet.destination}`, remedy);
+  const remedy = "Announce a route to that address; see weave route add --help";
+  return denied(
+    "not_exposed",
+    host,
+    `${host.name} does not forward traffic from the mesh to ${packet.destination}`,
+    remedy,
+  );
 }
 
 function guardFactsOf(guard: IngressGuard): Guard {

@@ -53,13 +53,13 @@ interface ExposureDeps extends BridgeAddressesDeps {
 }
 
 const ownerIn = (network: number, container: string): AddressOwner => ({ container, interface: bridgeOf(network) });
-const holderOf = ({ name }: Network) => `the address of weave expose --network ${name}`;
+const holderOf = ({ name }: Network) => `the address added by weave expose --network ${name}`;
 
 export class Exposure {
   readonly name = "exposure";
   readonly #deps: ExposureDeps;
   readonly #bridges: BridgeAddresses;
-  readonly #claims = new BackgroundJobs("the claims of this host's gateway addresses");
+  readonly #claims = new BackgroundJobs("the claims for this host's gateway addresses");
   readonly #oneHideAtATime = oneAtATime();
   /** The address of each request for a gateway, so that a starting container causes no allocation. */
   readonly #gateways = new Map<string, Promise<Cidr>>();
@@ -157,11 +157,11 @@ export class Exposure {
     const obstacle = held.find(isGateway) ?? held[0];
     if (obstacle === undefined) return;
     const reason = isGateway(obstacle)
-      ? "is a gateway for containers of podman or CNI. Only weave reset removes that address"
+      ? "is a gateway for podman or CNI containers. Only weave reset can remove that address"
       : "is exposed. Run weave hide first";
     throw apiError(
       "EXPOSE_REFUSED",
-      `cannot take back the acceptance of ${formatCidr(accepted)}: this host's address ${formatCidr(obstacle.cidr)} ${reason}`,
+      `cannot decline ${formatCidr(accepted)}: this host's address ${formatCidr(obstacle.cidr)} ${reason}`,
     );
   }
 
@@ -232,7 +232,7 @@ export class Exposure {
       return this.#take(ownerIn(network.number, exposedOwner), requested, signal);
     this.#assertBridged();
     return this.#deps.hostAddress.takeDespiteUnderlay(() => {
-      if (signal?.aborted === true) throw apiError("API_TIMEOUT", "the caller went away");
+      if (signal?.aborted === true) throw apiError("API_TIMEOUT", "the client disconnected");
       this.#deps.isExposed.set(true);
     });
   }
@@ -277,16 +277,16 @@ export class Exposure {
     const refusal = (traffic: string) =>
       apiError(
         "EXPOSE_REFUSED",
-        `this host cannot be the gateway of ${formatCidr(subnet)}: ${traffic} would go to the mesh. ${command} takes an address anyway`,
+        `this host cannot be the gateway for ${formatCidr(subnet)}: ${traffic} would be routed into the mesh. To assign an address anyway, run ${command}`,
       );
     const route = await this.#deps.platform.routeCovering(subnet);
     if (route !== undefined && route.to.prefixLength > this.#deps.settings().range.prefixLength)
-      throw refusal(`a part of its traffic to ${formatCidr(route.to)} on ${route.device}`);
+      throw refusal(`some of its traffic to ${formatCidr(route.to)} on ${route.device}`);
     // If the host has its own address on the mesh, it routes the whole range to the mesh already.
     if (hostAddressIn(this.#deps.ipam()) !== undefined) return;
     await this.#deps.hostAddress.assertRangeOutsideOwnRoutes();
     const server = await nameServerDrawnBy(this.#deps.platform, subnet);
-    if (server !== undefined) throw refusal(`the queries for its name server ${formatIpv4(server)}`);
+    if (server !== undefined) throw refusal(`queries to its DNS server ${formatIpv4(server)}`);
   }
 
   async #take(owner: AddressOwner, requested: AddressRequest, signal?: AbortSignal): Promise<Cidr> {
@@ -345,7 +345,7 @@ export class Exposure {
    */
   #assertBridged(): void {
     if (this.#deps.settings().isRouted)
-      throw apiError("EXPOSE_REFUSED", "a host cannot have an address on a routed mesh (--mode routed)");
+      throw apiError("EXPOSE_REFUSED", "a host cannot have a mesh address in a routed mesh (--mode routed)");
   }
 }
 
@@ -360,7 +360,7 @@ async function assertUnusedElsewhere(platform: HostAccessPlatform, wanted: Cidr,
   const taken = routes.find(({ destination }) => Number(destination.split("/")[1]) > longerThan);
   if (taken === undefined) return;
   const { destination, device } = taken;
-  const text = `${formatCidr(wanted)} lies in ${destination}, which this host reaches by ${device}; choose an address that is free`;
+  const text = `${formatCidr(wanted)} is in ${destination}, which this host reaches through ${device}; choose an unused address`;
   throw apiError("EXPOSE_REFUSED", text, { address: formatCidr(wanted), destination, device });
 }
 

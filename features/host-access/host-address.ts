@@ -109,7 +109,7 @@ export class HostAddress {
     const facts = { ipam, members, isExposed: deps.isExposed, routes: this.#neededByRoutes, recheck: this.#recheck };
     const inputs = { ...facts, takers: this.#takers, mustRelease: this.#mustRelease };
     this.#bridge = deps.controllers.add({
-      name: "this host's address on the mesh",
+      name: "this host's mesh address",
       warningKind: this.warningKind,
       inputs: { step: derived(inputs, () => this.#nextStep(), isDeepStrictEqual) },
       apply: ({ step }) => this.#carryOut(step),
@@ -135,7 +135,7 @@ export class HostAddress {
 
   warnings(): readonly string[] {
     if (this.#refusal === undefined || !this.#isMissing.get()) return [];
-    return [`this host has no address on the mesh, so its programs cannot reach containers: ${this.#refusal}`];
+    return [`this host has no mesh address, so its programs cannot reach containers: ${this.#refusal}`];
   }
 
   /** Records whether a subnet route needs this host to have an address. */
@@ -299,7 +299,7 @@ export class HostAddress {
     const { range } = this.#deps.settings();
     throw apiError(
       "EXPOSE_REFUSED",
-      `the mesh's range ${formatCidr(range)} has public addresses, whose traffic would go to the mesh. To agree, run weave route accept ${formatCidr(range)}`,
+      `the mesh range ${formatCidr(range)} contains public addresses, and traffic to them would be routed into the mesh. To accept this, run weave route accept ${formatCidr(range)}`,
     );
   }
 
@@ -323,7 +323,7 @@ export class HostAddress {
     if (route === undefined) return;
     throw apiError(
       "EXPOSE_REFUSED",
-      `this host reaches ${formatCidr(route.to)} by ${route.device}, and its traffic to ${formatCidr(range)} would go to the mesh instead. To agree, run weave route accept ${formatCidr(range)}`,
+      `this host reaches ${formatCidr(route.to)} through ${route.device}, but its traffic to ${formatCidr(range)} would be routed into the mesh instead. To accept this, run weave route accept ${formatCidr(range)}`,
     );
   }
 
@@ -343,7 +343,7 @@ export class HostAddress {
     if (inside === undefined) return this.assertRangeOutsideOwnRoutes();
     throw apiError(
       "EXPOSE_REFUSED",
-      `the mesh's range ${formatCidr(range)} contains ${formatIpv4(inside)}, which this host uses outside the mesh. weave expose takes an address anyway`,
+      `the mesh range ${formatCidr(range)} contains ${formatIpv4(inside)}, which this host uses outside the mesh. To assign an address anyway, run weave expose`,
     );
   }
 

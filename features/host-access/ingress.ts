@@ -54,7 +54,7 @@ const keyPrefix = "expose/from/";
  * keep containers with `--route` in their subnets.
  */
 const bridgesPriority = 6792;
-const protection = "the ingress guard of the mesh";
+const protection = "the mesh ingress guard";
 
 interface Facts {
   readonly addresses: ReturnType<typeof addressesOf>;
@@ -236,7 +236,7 @@ export class Ingress {
     const { denyingRule, open = [] } = this.#firewalld.ports.get() ?? {};
     if (denyingRule === undefined || open.length > 0) return [];
     return [
-      `the mesh reaches no port of this host, because this rule of firewalld's default zone may deny it: ${denyingRule}. Open ports with firewall-cmd --zone=trusted --add-port=PORT/tcp, with and without --permanent`,
+      `no port on this host is reachable from the mesh, because this rule in firewalld's default zone may deny the traffic: ${denyingRule}. To open a port, run firewall-cmd --zone=trusted --add-port=PORT/tcp, once with --permanent and once without`,
     ];
   }
 
@@ -299,7 +299,7 @@ export function assertOrigins(origins: readonly string[]): void {
   if (wrong === undefined && origins.length <= originsMax) return;
   const text =
     wrong === undefined
-      ? `--from is given more than ${originsMax} times. Name an interface or a larger network`
-      : `${JSON.stringify(wrong)} is not valid for --from. Use an interface outside the mesh such as eth1, or a network without host bits such as 192.168.5.0/24`;
+      ? `--from was specified more than ${originsMax} times. Use an interface or a larger address range`
+      : `${JSON.stringify(wrong)} is not a valid value for --from. Use an interface outside the mesh, such as eth1, or an address range without host bits, such as 192.168.5.0/24`;
   throw apiError("API_REQUEST_INVALID", text, { field: "from" });
 }

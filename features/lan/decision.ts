@@ -35,7 +35,7 @@ const model: Model = {
     if (network === undefined || port === undefined) return undefined;
     const device = lanNetworkAt(entry) === undefined ? packet.destination : packet.source;
     const name = networkName(snapshot.get(meshState), network);
-    const sentence = `${device} may be a device in a LAN that ${port.host.name} bridges to the network ${name}`;
+    const sentence = `${device} may be a device on a LAN that ${port.host.name} bridges to network ${name}`;
     return { verdict: "unknown", reason: "lan_port", host: port.host, sentence, remedy: undefined };
   },
 };

@@ -29,7 +29,7 @@ interface HostLanParts extends FeatureContext, Pick<LanPortParts, "reach" | "kee
 
 /** The minimum time between two checks of the interfaces, which any change in the kernel triggers. */
 const pauseMs = 2_000;
-const routedRefusal = "a routed mesh (--mode routed) has no shared Ethernet. Use weave route add";
+const routedRefusal = "a routed mesh (--mode routed) has no shared Ethernet segment. Use weave route add instead";
 /** Matches VRRP's virtual MACs (RFC 9568, 7.3), which a router on the LAN may share with a container. */
 const virtualRouterMac = /^00:00:5e:00:0[12]:/;
 const holderOf = (port: string) => `LAN port ${port}`;
@@ -72,14 +72,14 @@ export class HostLan {
         pauseMs,
       }),
       filters: controllers.add({
-        name: "the filters of the LAN ports",
+        name: "the LAN port filters",
         warningKind,
         // The ring defines the mesh's address range, and a member's id is also the MAC of its bridges.
         inputs: { owners, members, macs, ends: this.#ends.entries },
         apply: () => this.#serialize(() => this.#reconcile(false)),
       }),
       ends: controllers.add({
-        name: "this host's addresses for the filters of LAN ports",
+        name: "this host's addresses in the LAN port filters",
         warningKind,
         inputs: { ports: this.#shared.entries, members, addresses: kernel.changes(({ host }) => host) },
         apply: () => this.#shareEnds(),
@@ -146,12 +146,12 @@ export class HostLan {
 
   warnings(): readonly string[] {
     const ofPorts = this.list().flatMap(({ port, network, reason, neighbours }) => [
-      ...(reason === null ? [] : [`the LAN port ${port} does not work: ${reason}`]),
+      ...(reason === null ? [] : [`LAN port ${port} is not working: ${reason}`]),
       ...neighbours
         .filter((neighbour) => neighbour.network !== network)
         .map(
           (neighbour) =>
-            `the LAN at ${port} is bridged to the network ${network} here, and to ${neighbour.network} at ${neighbour.host}:${neighbour.port}. Only one port forwards. Remove one with weave lan rm`,
+            `the LAN on ${port} is bridged to network ${network} on this host and to network ${neighbour.network} at ${neighbour.host}:${neighbour.port}. Only one of these ports forwards traffic. Remove one with weave lan rm`,
         ),
     ]);
     const meshHasPorts = this.#shared.all().length > 0;
@@ -205,7 +205,9 @@ export class HostLan {
 
   async #assertInterface(port: string): Promise<void> {
     if (!interfaceNamePattern.test(port) || (await this.#parts.platform.getLink(port)) === undefined)
-      throw apiError("LAN_PORT_UNKNOWN", `this host has no interface ${port}; ip link lists them`, { port });
+      throw apiError("LAN_PORT_UNKNOWN", `this host has no interface ${port}; run ip link to list interfaces`, {
+        port,
+      });
   }
 
   async #add(setting: PortSetting): Promise<void> {
@@ -216,8 +218,8 @@ export class HostLan {
     const before = this.#settings.find((stored) => stored.port === port);
     const others = this.#settings.filter((stored) => stored !== before);
     if (before !== undefined && before.network !== network)
-      throw refused(`it is on the network ${before.network}. Run weave lan rm ${port} first`);
-    if (others.length >= lanPortsMax) throw refused(`a host has at most ${lanPortsMax} LAN ports`);
+      throw refused(`it is already bridged to network ${before.network}. Run weave lan rm ${port} first`);
+    if (others.length >= lanPortsMax) throw refused(`a host can have at most ${lanPortsMax} LAN ports`);
     const reason = await this.#reconcilePort(setting);
     if (reason !== undefined) throw refused(reason);
     try {

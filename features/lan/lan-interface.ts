@@ -36,23 +36,25 @@ export function isLanPort(link: Link): boolean {
 /** Returns why the interface cannot be a LAN port, with a remedy. Returns undefined if it can be one. */
 export async function lanPortRefusal(link: Link): Promise<string | undefined> {
   const { name, master, kind } = link;
-  if (ourNames.test(name)) return "it belongs to weave. Name an Ethernet port of the host";
+  if (ourNames.test(name)) return "it belongs to weave. Specify one of the host's Ethernet ports";
   if (!link.isEthernet || unfitKinds.includes(kind))
-    return `${kind ? `its type is ${kind}` : "it is not an Ethernet interface"}. Name an Ethernet port, a bond or a VLAN interface`;
-  if (await isWireless(name)) return "it is wireless, and cannot send from the MACs of other devices. Use a cable";
+    return `${kind ? `its type is ${kind}` : "it is not an Ethernet interface"}. Specify an Ethernet port, a bond or a VLAN interface`;
+  if (await isWireless(name))
+    return "it is a wireless interface, which cannot send from other devices' MAC addresses. Use a wired interface";
   if (master !== undefined && !(isLanPort(link) && ourNames.test(master)))
-    return `it is a port of ${master}. Use another interface, or remove it from ${master}`;
+    return `it is a port of ${master}. Use a different interface, or remove it from ${master}`;
   // Look for an interface that is stacked on this one. Veths are skipped, because a veth's `parent` is its other end.
   const others = [...(await linkSummaries()).values()].filter((candidate) => candidate.kind !== "veth");
   const upper = (await Promise.all(others.map((candidate) => getLink(candidate.name)))).find(
     (candidate) => candidate?.parent?.index === link.index && candidate.parent.netns === undefined,
   );
-  if (upper !== undefined) return `it carries the interface ${upper.name}. Use an interface that the host does not use`;
+  if (upper !== undefined)
+    return `it is the parent of interface ${upper.name}. Choose an interface that the host is not using`;
   const address = (await listAddresses(name)).find((assigned) => !assigned.address.startsWith("fe80:"))?.address;
   if (address !== undefined)
-    return `it has the address ${address}. Use an interface that the host does not use, or remove the address`;
+    return `it has the address ${address}. Choose an interface that the host is not using, or remove the address`;
   const route = await routeThrough(link);
-  if (route !== undefined) return `the route ${route} uses it. Use an interface that the host does not use`;
+  if (route !== undefined) return `it is used by the route ${route}. Choose an interface that the host is not using`;
   return undefined;
 }
 

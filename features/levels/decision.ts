@@ -39,9 +39,9 @@ function checkTerms({ termsLevels, levelOf }: MixedReleases, { host, entry, exit
   return involved.flatMap(({ key, name }): Stop | [] => {
     if (!termsLevels.has(key)) return [];
     const needed = termsLevels.get(key);
-    if (needed === undefined) return unreadable(`the terms of membership of ${name}`, host);
+    if (needed === undefined) return unreadable(`the membership terms of ${name}`, host);
     if (needed <= levelOf(host.key)) return [];
-    const sentence = `${host.name} is too old for the terms of membership of ${name}, and blocks that host's traffic`;
+    const sentence = `the version of weave on ${host.name} is too old for the membership terms of ${name}, so it blocks that host's traffic`;
     return denied("confined", host, sentence, `Upgrade weave on ${host.name}`);
   });
 }
@@ -54,6 +54,6 @@ function checkPolicies({ closures }: MixedReleases, { host, entry, exit }: Hop):
 }
 
 function unreadable(record: string, host: MeshHost): Stop {
-  const sentence = `this host's release cannot read ${record}, which may apply on ${host.name}`;
-  return { verdict: "unknown", reason: "host_facts", host, sentence, remedy: "Run the command on an upgraded host" };
+  const sentence = `the version of weave on this host cannot read ${record}, which may apply on ${host.name}`;
+  return { verdict: "unknown", reason: "host_facts", host, sentence, remedy: "Run this command on an upgraded host" };
 }

@@ -31,7 +31,12 @@ export function demandOf(name: string, value: Uint8Array | undefined, kindOf: Ki
   const closable = (scope: Scope) =>
     networkIn(scope) === undefined || scope === invalid?.scope ? scope : "containers";
   if (stated !== undefined && stated.level > featureLevel)
-    return { name, level: stated.level, scope: closable(stated.scope), fault: `needs feature level ${stated.level}` };
+    return {
+      name,
+      level: stated.level,
+      scope: closable(stated.scope),
+      fault: `requires feature level ${stated.level}`,
+    };
   if (kind === undefined)
     return stated && { name, scope: closable(stated.scope), level: undefined, fault: "is of an unknown kind" };
   if (invalid !== undefined)

@@ -89,15 +89,15 @@ test("a host says that it blocks a scope only while its rules are in force", asy
   const { context, levels } = await launch({ "policy/shop/db": needing("namespace/shop") });
   const kernel = { name: "the packet filter", problem: "rejected" as string | undefined, pending: () => undefined };
   context.barrier.track(kernel);
-  expect(levels.problem()).toContain(", but home may have failed to block all traffic of its containers in");
+  expect(levels.problem()).toContain(", but home may have failed to block all traffic to and from its containers in");
   kernel.problem = undefined;
-  expect(levels.problem()).toContain(", so home blocks all traffic of its containers in the namespace shop.");
+  expect(levels.problem()).toContain(", so home is blocking all traffic to and from its containers in namespace shop.");
 });
 
 test("an unreadable allowlist closes no policy's scope, and puts only the allowlists in doubt", async () => {
   const { context, levels, closed } = await launch({ "allowlist/0123456789abcdef/ci": needing("network/ci") });
   expect(closed()).toEqual([]);
-  expect(levels.problem()).toContain("so home blocks its containers' connections out of the network ci.");
+  expect(levels.problem()).toContain("so home is blocking its containers' connections out of network ci.");
   expect([context.barrier.failures("allowlists").length, context.barrier.failures("policies").length]).toEqual([1, 0]);
 });
 

@@ -170,8 +170,8 @@ export class FeatureLevels implements Feature {
   #termsProblems(): readonly Problem[] {
     return this.#members().flatMap(({ peer, name, terms }) => {
       if (terms.unknown === undefined) return [];
-      const object = peer === this.#deps.self ? "its own use of all networks" : `all traffic of ${name}`;
-      const cause = `the membership of ${name} has terms from a newer release`;
+      const object = peer === this.#deps.self ? "its own access to all networks" : `all traffic to and from ${name}`;
+      const cause = `the membership terms of ${name} require a newer version of weave`;
       return { subject: "the members' terms", cause, duty: { verb: "block", object } };
     });
   }
@@ -186,9 +186,9 @@ export class FeatureLevels implements Feature {
       const isUncertain = subjects[subject].some((kind) => barrier.failures(kind, this.#activities).length > 0);
       return isUncertain
         ? `${cause}, but ${host} may have failed to ${duty.verb} ${duty.object}`
-        : `${cause}, so ${host} ${duty.verb}s ${duty.object}`;
+        : `${cause}, so ${host} is ${duty.verb === "block" ? "blocking" : "ignoring"} ${duty.object}`;
     });
-    return `${abridged(texts, problemsShown, "; ")}. Upgrade weave on ${host}, or undo the change on an admin`;
+    return `${abridged(texts, problemsShown, "; ")}. Upgrade weave on ${host}, or undo the change on an admin host`;
   }
 }
 
@@ -200,9 +200,8 @@ function subjectOf(scope: Scope): Problem["subject"] {
 function dutyOf(scope: Scope): Problem["duty"] {
   if (scope === "approval") return { verb: "ignore", object: "that approval" };
   const network = networkIn(scope);
-  if (network !== undefined)
-    return { verb: "block", object: `its containers' connections out of the network ${network}` };
+  if (network !== undefined) return { verb: "block", object: `its containers' connections out of network ${network}` };
   const namespace = namespaceIn(scope);
-  const where = namespace === undefined ? "" : ` in the namespace ${namespace}`;
-  return { verb: "block", object: `all traffic of its containers${where}` };
+  const where = namespace === undefined ? "" : ` in namespace ${namespace}`;
+  return { verb: "block", object: `all traffic to and from its containers${where}` };
 }

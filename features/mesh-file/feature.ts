@@ -18,7 +18,10 @@ export class MeshFileFeature implements Feature {
     "GET /v1/settings/hosts": () => {
       const { self, isAdmin } = this.#deps;
       if (!isAdmin(self))
-        throw apiError("NOT_AN_ADMIN", "other hosts tell their settings only to an admin. Run the command on an admin");
+        throw apiError(
+          "NOT_AN_ADMIN",
+          "only an admin can read the settings of other hosts. Run this command on an admin host",
+        );
       return this.#others.fetch(this.#members().flatMap(({ peer }) => (peer === self ? [] : peer)));
     },
     "PUT /v1/settings/trusted": async ({ key, name }) => {

@@ -41,7 +41,7 @@ export function addressReserveFeature(
       });
   });
   const controller = context.controllers.add({
-    name: "the reserve of addresses",
+    name: "the address reserve",
     warningKind: "addresses",
     enforces: [],
     inputs: { subnets, retries },

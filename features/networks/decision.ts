@@ -34,6 +34,6 @@ function betweenNetworks(snapshot: Snapshot, { host, entry, exit, packet, transl
   }
   // `weave publish` translates only the connections that it also lets pass between networks.
   if (from === undefined || to === undefined || from === to || translatedBy === "publish") return undefined;
-  const sentence = `${host.name} does not route from the network ${networkName(mesh, from)} to the network ${networkName(mesh, to)}`;
-  return denied("isolated", host, sentence, "Attach both ends to one network");
+  const sentence = `${host.name} does not route from network ${networkName(mesh, from)} to network ${networkName(mesh, to)}`;
+  return denied("isolated", host, sentence, "Attach both ends to the same network");
 }

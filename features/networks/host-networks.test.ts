@@ -42,5 +42,5 @@ test.each(["0.0.0.0/0", "10.32.0.0/12"])("a host refuses the subnet %s, also bef
     allowForwarding: unexpected,
   };
   const networks = new Networks(context as FeatureContext, {}, { isDockerRunning: () => false });
-  await expect(networks.hold("db", "LAN port eth1")).rejects.toThrow("is not a part of the mesh's range");
+  await expect(networks.hold("db", "LAN port eth1")).rejects.toThrow("is outside the mesh range");
 });

@@ -125,10 +125,10 @@ export class Networks implements Feature {
     const lost = [...attached]
       .filter((number) => !this.#isGranted(number))
       .map((number) => this.find(number)?.name ?? number);
-    const cutOff = `the containers of ${lost.join(" and ")} reach no other host, because an admin has confined this host to other networks. Detach them, or run weave host confine on an admin`;
+    const cutOff = `containers on ${lost.join(" and ")} cannot reach other hosts, because an admin has confined this host to other networks. Detach the containers, or run weave host confine on an admin host`;
     const conflicts = used.flatMap((network) => mesh.conflictsOf(network));
     const declared = this.#declarations.get({ host: this.#deps.self })?.networks ?? [];
-    const full = `this host knows ${declarationsMax} networks, which is the limit: it forgets an unused one for each further network that it uses. Remove some with weave network rm`;
+    const full = `this host has reached its limit of ${declarationsMax} known networks, so it forgets an unused network each time it uses a new one. Remove some networks with weave network rm`;
     return [
       ...(lost.length > 0 ? [cutOff] : []),
       ...abridgedLines(conflicts, namedMax, "conflicts between networks; see weave network ls"),
@@ -162,7 +162,7 @@ export class Networks implements Feature {
   get(name: string): Network {
     const network = this.find(name);
     if (network !== undefined) return network;
-    const text = `there is no network ${name}; weave network ls lists the networks, and weave network add adds one`;
+    const text = `there is no network ${name}; run weave network ls to list networks, or weave network add to create one`;
     throw apiError("NETWORK_UNKNOWN", text, { network: name });
   }
 
@@ -219,11 +219,11 @@ export class Networks implements Feature {
    */
   async create(name: string, subnet?: Cidr, signal?: AbortSignal, ipv6 = false, isManual = false): Promise<Network> {
     if (!isNetworkName(name)) {
-      const text = `${JSON.stringify(name)} is not a valid name for a network. Use up to 128 letters, digits and _.- and start with a letter or digit`;
+      const text = `${JSON.stringify(name)} is not a valid network name. Use up to 128 letters, digits, underscores, dots and hyphens, starting with a letter or digit`;
       throw apiError("NETWORK_INVALID", text, { network: name });
     }
     if (name === defaultNetworkName && ipv6)
-      throw networkRefused(name, "it exists. For IPv6 run weave set --ipv6 on each host");
+      throw networkRefused(name, "it already exists. To enable IPv6, run weave set --ipv6 on each host");
     if (name !== defaultNetworkName) await this.#deps.awaitRing(signal);
     this.#assertMayUse(name);
     return this.#serialize(async () => {
@@ -231,7 +231,7 @@ export class Networks implements Feature {
       if (subnet !== undefined && !isSameCidr(subnet, network.subnet))
         throw networkRefused(
           name,
-          `it exists with the subnet ${formatCidr(network.subnet)}. Use that, or remove it first`,
+          `it already exists with subnet ${formatCidr(network.subnet)}. Use that subnet, or remove the network first`,
         );
       if (this.find(name) !== undefined && !ipv6) return network;
       const { networks, removed } = this.#revised();
@@ -246,7 +246,7 @@ export class Networks implements Feature {
       if (others.length >= declarationsMax)
         throw networkRefused(
           name,
-          `this host knows ${declarationsMax} networks already. Remove one with weave network rm`,
+          `this host has reached its limit of ${declarationsMax} known networks. Remove one with weave network rm`,
         );
       await this.#share({ networks: [...others, { ...own, ipv6 }], removed });
       return network;
@@ -263,13 +263,14 @@ export class Networks implements Feature {
       throw apiError("NETWORK_REFUSED", `cannot remove the default network ${name}`, { network: name });
     const refusal = (reason: string) =>
       apiError("NETWORK_REFUSED", `cannot remove network ${name}: ${reason}`, { network: name });
-    if (this.#deps.confinement() !== undefined) throw refusal("this host is confined. Run the command on another host");
+    if (this.#deps.confinement() !== undefined)
+      throw refusal("this host is confined. Run this command on another host");
     // Refuse while a confined host or an invitation is granted the network. The grant is signed and contains the
     // network's subnet, so another network must not get that subnet.
     const confined = this.#confinedTo(name);
     if (confined.length > 0)
       throw refusal(
-        `it is granted to ${abridged(confined.toSorted(), namedMax)}. Change that with weave host confine, and cancel the invitations`,
+        `it is granted to ${abridged(confined.toSorted(), namedMax)}. Use weave host confine to change a host's networks, and weave invite rm to remove invitations`,
       );
     await this.prune();
     return this.#serialize(async () => {
@@ -412,7 +413,9 @@ export class Networks implements Feature {
       typeof holder === "string" && network.name === name ? [holder] : [],
     );
     const remedy =
-      holders.length > 0 ? `Remove ${holders.join(" and ")} first` : "Detach its containers first; weave ps lists them";
+      holders.length > 0
+        ? `Remove ${holders.join(" and ")} first`
+        : "Detach its containers first; run weave ps to list them";
     const text = `cannot remove network ${name}: it is in use on ${abridged(users.map((host) => this.#nameOf(host)).toSorted(), namedMax)}. ${remedy}`;
     return apiError("NETWORK_IN_USE", text, { network: name });
   }

@@ -35,7 +35,7 @@ export function limitReportFeature(context: FeatureContext): Feature {
   const shared = networkLimits.on(context);
   const key = { host: context.self };
   const controller = context.controllers.add({
-    name: "the report of this host's limit on networks",
+    name: "the report of this host's network limit",
     warningKind: "networks",
     enforces: [],
     // The value is an input too, because other hosts return an outdated report after this host was restored from a backup.

@@ -81,10 +81,11 @@ export class MeshNetworks {
     const neighbour = this.overlapping(subnet, network);
     return [
       otherSubnet &&
-        `network ${name} has the subnet ${formatCidr(subnet)} here and ${formatCidr(otherSubnet)} on another host; detach the containers of one subnet and attach them again`,
-      twin && `networks ${name} and ${twin.name} have the same number and are not separate; remove one of them`,
+        `network ${name} has subnet ${formatCidr(subnet)} on this host but ${formatCidr(otherSubnet)} on another host; detach the containers in one of the subnets and attach them again`,
+      twin &&
+        `networks ${name} and ${twin.name} have the same number, so they are not isolated from each other; remove one of them`,
       neighbour &&
-        `the subnets of networks ${name} and ${neighbour.name} overlap, so a container cannot be on both; remove one of them and create it again`,
+        `the subnets of networks ${name} and ${neighbour.name} overlap, so a container cannot be on both; remove one of the networks and recreate it`,
     ].filter((text) => text !== undefined);
   }
 

@@ -55,5 +55,5 @@ export function isolationState(
     { name: "only_published", rules: onlyPublished },
     ...stageChains({ forward_isolation: rules, after_dnat: [forgedQueries] }),
   ];
-  return { protection: "the rules that separate networks", tables: [{ ...table, sets: [setOf(same, pairs)], chains }] };
+  return { protection: "the network isolation rules", tables: [{ ...table, sets: [setOf(same, pairs)], chains }] };
 }

@@ -20,12 +20,12 @@ export function newNetwork(name: string, asked: Cidr | undefined, mesh: MeshNetw
   if (ipam.mode === "routed")
     throw networkRefused(
       name,
-      "a routed mesh (--mode routed) has only one network. Separate containers with network policies instead",
+      "a routed mesh (--mode routed) has only one network. Use network policies to isolate containers instead",
     );
   const number = numberOf(name);
   const [twin] = mesh.withNumber(number);
   if (twin !== undefined)
-    throw networkRefused(name, `it would have the same number as ${twin.name}. Choose another name`);
+    throw networkRefused(name, `it would have the same network number as ${twin.name}. Choose a different name`);
   const range = ipam.range as Cidr;
   if (asked !== undefined) checkSubnet(name, asked, mesh, ipam);
   const taken = mesh.all.map((network) => rangeOfCidr(network.subnet));
@@ -37,7 +37,7 @@ export function newNetwork(name: string, asked: Cidr | undefined, mesh: MeshNetw
   if (subnet !== undefined) return { name, number, subnet };
   throw networkRefused(
     name,
-    `${formatCidr(range)} has no room for a subnet. Remove a network, or use a smaller --subnet`,
+    `${formatCidr(range)} has no room for another subnet. Remove a network, or use a smaller --subnet`,
   );
 }
 
@@ -55,15 +55,16 @@ export function assertUsable(
   const refusal = (reason: string) =>
     apiError("NETWORK_REFUSED", `cannot use network ${name}: ${reason}`, { network: name });
   const twin = mesh.withNumber(number).find((network) => network.name !== name && network.users.length > 0);
-  if (twin !== undefined) throw refusal(`it has the same number as ${twin.name}, which is in use. Use another name`);
+  if (twin !== undefined)
+    throw refusal(`it has the same network number as ${twin.name}, which is in use. Choose a different name`);
   if (range !== undefined && !isPartOf(range, subnet))
-    throw refusal(`its subnet ${formatCidr(subnet)} is not a part of the mesh's range. Remove it and create it again`);
+    throw refusal(`its subnet ${formatCidr(subnet)} is outside the mesh range. Remove the network and recreate it`);
   const inside = attached.find(
     ({ network, addresses }) => network !== number && addresses.some(({ address }) => cidrContains(subnet, address)),
   );
   if (inside !== undefined)
     throw refusal(
-      `${inside.containerId} is on another network and has an address in ${formatCidr(subnet)}. Detach it first, or create the network again with another subnet`,
+      `${inside.containerId} is on a different network and has an address in ${formatCidr(subnet)}. Detach it first, or recreate the network with a different subnet`,
     );
 }
 
@@ -74,19 +75,19 @@ function isPartOf(range: Cidr, subnet: Cidr): boolean {
 function checkSubnet(name: string, subnet: Cidr, mesh: MeshNetworks, ipam: IpamStatus): void {
   const range = ipam.range as Cidr;
   if (!isPartOf(range, subnet) || subnet.prefixLength > prefixLengthMax) {
-    const text = `${formatCidr(subnet)} is not a valid subnet for network ${name}. Use a part of the mesh's range ${formatCidr(range)}, /${prefixLengthMax} or larger`;
+    const text = `${formatCidr(subnet)} is not a valid subnet for network ${name}. Use a subnet of the mesh range ${formatCidr(range)} that is /${prefixLengthMax} or larger`;
     throw apiError("NETWORK_INVALID", text, { network: name });
   }
   const overlapping = mesh.overlapping(subnet);
   if (overlapping !== undefined) {
     const reason = `${formatCidr(subnet)} overlaps ${formatCidr(overlapping.subnet)} of network ${overlapping.name}`;
-    throw networkRefused(name, `${reason}. Choose another subnet`);
+    throw networkRefused(name, `${reason}. Choose a different subnet`);
   }
   const used = ipam.usedAddresses().find((address) => cidrContains(subnet, address));
   if (used !== undefined)
     throw networkRefused(
       name,
-      `${formatIpv4(used)} is in use; weave ipam ${formatIpv4(used)} shows where. Choose another subnet`,
+      `${formatIpv4(used)} is in use; run weave ipam ${formatIpv4(used)} to see where. Choose a different subnet`,
     );
 }
 

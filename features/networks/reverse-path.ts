@@ -92,7 +92,7 @@ export function reversePathState(prefixes: ReadonlyMap<number, string>, addresse
     ],
   });
   return {
-    protection: "the guard against containers' IPv6",
+    protection: "the guard against IPv6 traffic from containers",
     tables: [{ ...ipv6GuardTable, chains }],
     sysctls: Object.fromEntries(Array.from(prefixes.keys(), (network) => [switchOf(network), "0"])),
     routes: [...prefixes].flatMap(([network, prefix]) =>

@@ -35,7 +35,7 @@ type Verdict =
 const unpredictable: Verdict = {
   verdict: "unknown",
   reason: "host_facts",
-  sentence: "a host works out the effect of a new route, port or exposure only when it applies it",
+  sentence: "the effect of a new route, port or exposure is not known until the host applies it",
   policies: [],
 };
 
@@ -44,7 +44,7 @@ const unpredictable: Verdict = {
  * selects the container.
  */
 function hiddenBy({ name }: ObservedEnd): Verdict {
-  const sentence = `${name} hides the value of a label that the change tests (weave.share-labels)`;
+  const sentence = `${name} does not share the value of a label that the change depends on (see weave.share-labels)`;
   return { verdict: "unknown", reason: "host_facts", sentence, policies: [] };
 }
 

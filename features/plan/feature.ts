@@ -46,7 +46,7 @@ export function planFeature(deps: Deps): Feature {
 
 /** @throws API_REQUEST_INVALID */
 function previewOf(previews: Previews, { route, request }: Operation): Preview {
-  if (!Object.hasOwn(routes, route)) throw invalidField("route", `${route} is not an operation of the API`);
+  if (!Object.hasOwn(routes, route)) throw invalidField("route", `${route} is not an API operation`);
   const preview = previews[route as RouteName];
   const described = routes[route as RouteName];
   if (preview === undefined || !("request" in described)) return () => ({ isIncomplete: true });

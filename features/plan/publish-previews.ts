@@ -66,7 +66,8 @@ export function publishPreviews(deps: RouteDeps): Previews {
         ?.ports.find((port) => port.name === name && port.network === network);
       const boundTo = host === undefined ? null : peerKeyOf(host);
       const isMoved = boundTo !== null && original.get(meshState).endpointAt(earlier?.target ?? "")?.host !== boundTo;
-      const container = earlier === undefined || isMoved ? { whyWaiting: "leads to another container" } : earlier;
+      const container =
+        earlier === undefined || isMoved ? { whyWaiting: "forwards to a different container" } : earlier;
       const added = { ...container, name, network, ...mapping, masquerade, boundTo };
       return {
         snapshot: withPorts(snapshot, self, (ports) => [

@@ -120,7 +120,7 @@ export class PodmanAdapter implements RuntimeAdapter {
   warnings(): readonly string[] {
     if (this.#eventsEnd === undefined || !this.needsEvents()) return [];
     return [
-      `names follow the health of podman's containers only every ${this.resubscribeAfterMs / 1_000} seconds, because podman events ${this.#eventsEnd}. Check events_logger in containers.conf`,
+      `DNS picks up health changes in podman containers only every ${this.resubscribeAfterMs / 1_000} seconds, because podman events ${this.#eventsEnd}. Check events_logger in containers.conf`,
     ];
   }
 

@@ -127,7 +127,7 @@ export function parsePodmanNetwork(given: Fields): PodmanNetwork {
     [`--opt ${shown(otherOption)}`]: otherOption !== undefined,
   }).find(([, isUsed]) => isUsed);
   if (refused !== undefined)
-    throw unsupportedInPodman(`the driver weave does not support ${refused[0]}. Create it without`);
+    throw unsupportedInPodman(`the weave driver does not support ${refused[0]}. Create the network without it`);
 
   const text = first?.subnet ?? options.subnet;
   const subnet = text === undefined ? undefined : parseCidr(text);
@@ -209,7 +209,7 @@ export function parsePodmanOwner(input: Fields): AddressOwner {
   const { container_id: container = "", network_options: options } = read(OwnerJson, input);
   if (!containerId.test(container)) throw wrongValue("container_id", container, "64 hexadecimal digits");
   const name = options.interface_name ?? "";
-  if (!interfaceNamePattern.test(name)) throw wrongValue("interface_name", name, "the name of an interface");
+  if (!interfaceNamePattern.test(name)) throw wrongValue("interface_name", name, "an interface name");
   return { container, interface: name };
 }
 
@@ -222,8 +222,8 @@ export function setupOf(input: Fields): Setup {
   // another network publishes them.
   if (!network.isInternal && setup.port_mappings.length > 0)
     throw unsupportedInPodman(
-      "the driver weave does not publish ports. Omit -p if only the mesh connects to this container. Otherwise run " +
-        `\`podman network create -d weave --internal -o network=${network.name ?? defaultNetworkName} inner\`, and use --network podman --network inner`,
+      "the weave driver cannot publish ports. Omit -p if this container only needs to be reachable from the mesh. Otherwise, run " +
+        `\`podman network create -d weave --internal -o network=${network.name ?? defaultNetworkName} inner\` and use --network podman --network inner`,
     );
 
   const options = setup.network_options;
@@ -244,7 +244,7 @@ export function setupOf(input: Fields): Setup {
 function textsOf(flag: string, values: readonly unknown[]): readonly string[] {
   return [...new Set(values)].map((value) => {
     if (typeof value === "string" && value !== "" && value.length <= nameLengthMax) return value;
-    throw wrongValue(flag, value, `a text of 1 to ${nameLengthMax} characters`);
+    throw wrongValue(flag, value, `a string of 1 to ${nameLengthMax} characters`);
   });
 }
 

@@ -106,7 +106,7 @@ function twoServersWarnings({ overlay, adapter }: Parts): ReadonlySet<string> {
     // Skip a weave network with --disable-dns, which gives the container neither names nor a DNS server.
     if (network === undefined || runtime?.kind !== "podman" || !names.some(({ source }) => source === "runtime"))
       return [];
-    return `the container ${name} may miss the mesh's names, or take them for those of podman's network ${network}, because podman orders its two DNS servers at random. Create ${network} again with -d weave, or with --disable-dns if it publishes ports`;
+    return `container ${name} may fail to resolve mesh DNS names, or may resolve them on podman network ${network} instead, because podman orders the two DNS servers randomly. Recreate ${network} with -d weave, or with --disable-dns if it is used to publish ports`;
   });
   return new Set(warnings);
 }
@@ -153,7 +153,7 @@ async function create(parts: Parts, input: Fields, signal: AbortSignal): Promise
   const { subnet } = network;
   const range = overlay.range();
   if (subnet !== undefined && (subnet.prefixLength < range.prefixLength || !cidrContains(range, subnet.address)))
-    throw wrongValue("--subnet", formatCidr(subnet), `a part of the mesh's range ${formatCidr(range)}`);
+    throw wrongValue("--subnet", formatCidr(subnet), `within the mesh range ${formatCidr(range)}`);
   await overlay.ensureNetwork(network.name, subnet, signal);
   const stored = storedNetwork(input, network);
   // An earlier network of this name may have left its list behind. podman answers when it has stored the new network.
@@ -170,7 +170,7 @@ async function setUp(parts: Parts, setup: Setup, netns: string, signal: AbortSig
   if (!isKnown)
     throw unsupportedInPodman(
       "the router cannot read this container's labels, because `podman ps --all` does not list it for root. " +
-        "Run the router on podman's host, and choose podman's storage in /etc/containers/storage.conf, not with --root",
+        "Run the router on the same host as podman, and configure podman's storage in /etc/containers/storage.conf instead of with --root",
     );
   await checkLabels(parts, setup, created);
   // Create the network again if necessary, because it may have been removed from the mesh since podman stored it.
@@ -263,7 +263,7 @@ async function guardInterfaces(
   assertNoOtherNetworks(
     name,
     list,
-    others.map((device) => `podman's network at its interface ${device}`),
+    others.map((device) => `the podman network on interface ${device}`),
   );
   const indexes = await kernel.peerIndexesOf(rows.map(({ hostInterface }) => hostInterface));
   await kernel.writeInside(netns, egressLabel, { tables: [interfaceTable(indexes)] });
@@ -312,7 +312,7 @@ async function gatewaysOf(
 ): Promise<Gateways> {
   if (overlay.isRouted())
     throw unsupportedInPodman(
-      "a routed mesh has no default route. Create the network with --internal, and add --network podman for the internet",
+      "a routed mesh has no default route. Create the network with --internal, and add --network podman for internet access",
     );
   return overlay.gateway({ kind: "subnet", subnet, ipRange }, true, name);
 }
@@ -332,9 +332,11 @@ function addressRequestsFor(subnet: Cidr, { network, ipv4: wanted }: Setup): rea
 function assertHasIpv6({ ipv6 }: Attachment, { network, ipv6: wanted }: Setup): void {
   if (network.hasIpv6 && ipv6.length === 0)
     throw unsupportedInPodman(
-      "IPv6 needs a bridged mesh and an MTU of at least 1280. Create the network without --ipv6",
+      "IPv6 requires a bridged mesh and an MTU of at least 1280. Create the network without --ipv6",
     );
   const foreign = wanted.find((address) => !ipv6.map(checkedAddress).includes(address));
   if (foreign !== undefined)
-    throw unsupportedInPodman(`cannot assign ${foreign}: the IPv6 address follows from the IPv4 address. Omit --ip6`);
+    throw unsupportedInPodman(
+      `cannot assign ${foreign}: the IPv6 address is derived from the IPv4 address. Omit --ip6`,
+    );
 }

@@ -70,7 +70,7 @@ export function closedPortWarnings(
       ({ protocol, port, last }) => `${port}${last > port ? `-${last}` : ""}/${protocol.toLowerCase()}`,
     );
     const ids = policies.map(({ id }) => id).join(" or ");
-    return `a policy closes the published port ${names.join(", ")} of ${pod?.id}. To open it, add to the ingress of ${ids}: ${rules.join(", ")}`;
+    return `a policy blocks published port ${names.join(", ")} of ${pod?.id}. To open it, add this to the ingress rules of ${ids}: ${rules.join(", ")}`;
   });
 }
 

@@ -30,7 +30,7 @@ import { type PolicyDomain, policyDomainOf } from "./policy-domain.ts";
 const podTimeoutMs: Millis = 10_000;
 
 const objectsUnknown =
-  "the cluster's policies are unknown, so pods keep the rules of the router's last run, and other policy domains take the pods for unknown addresses. Check that the router reaches the API server: kubectl -n weave logs ds/weave";
+  "the cluster's policies are unknown, so pods keep the rules from the router's last run, and other policy domains treat the pods as unknown addresses. Check that the router can reach the API server: kubectl -n weave logs ds/weave";
 
 export class ClusterDomain implements PolicyDomain {
   readonly source = "kubernetes";
@@ -188,7 +188,7 @@ export class ClusterDomain implements PolicyDomain {
       3,
     );
     return [
-      `all connections of ${names} are denied, because their policies are unknown. These pods still run, although Kubernetes has deleted them or their namespace is over its quota. Stop them, or use fewer labels and ports`,
+      `all connections to and from ${names} are denied, because their policies are unknown. These pods are still running, but Kubernetes has deleted them or their namespace is over its quota. Stop them, or use fewer labels and ports`,
     ];
   }
 
@@ -224,7 +224,7 @@ export class ClusterDomain implements PolicyDomain {
     if (this.objects.has(pod)) return;
     throw apiError(
       "POLICY_POD_UNKNOWN",
-      `the labels of this pod did not arrive within ${podTimeoutMs / 1_000} s, so its policies are unknown. Check that the router reaches the API server: kubectl -n weave logs ds/weave`,
+      `this pod's labels did not arrive within ${podTimeoutMs / 1_000} s, so its policies are unknown. Check that the router can reach the API server: kubectl -n weave logs ds/weave`,
       { pod },
     );
   }

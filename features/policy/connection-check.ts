@@ -13,7 +13,7 @@ import type { FeatureContext } from "../feature.ts";
 const pauseMs: Millis = 2_000;
 /** The longest wait for such a pause. Continuous changes must not keep a forbidden connection alive. */
 const delayMsMax: Millis = 10_000;
-const name = "the check that ends forbidden connections";
+const name = "the check that closes denied connections";
 
 interface Deps extends Pick<FeatureContext, "clock" | "controllers" | "barrier"> {
   /** Whether the rules in force deny any connection of this host's containers. */

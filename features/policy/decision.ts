@@ -120,10 +120,10 @@ function checkEnd(
   const { policies } = snapshot.get(meshPolicies);
   if (subject.cluster !== undefined && (subject.isPod || policies.size > 0)) {
     const sentence = subject.isPod
-      ? `${subject.name} follows the policies of the cluster ${subject.cluster}, which this host does not know`
-      : `only ${host.name} knows the labels of ${subject.name}, because it is a node of the cluster ${subject.cluster}`;
+      ? `${subject.name} is subject to the policies of cluster ${subject.cluster}, which are unknown to this host`
+      : `only ${host.name} knows the labels of ${subject.name}, because it is a node of cluster ${subject.cluster}`;
     return [
-      { verdict: "unknown", reason: "cluster_policies", host, sentence, remedy: `Run the command on ${host.name}` },
+      { verdict: "unknown", reason: "cluster_policies", host, sentence, remedy: `Run this command on ${host.name}` },
     ];
   }
   const failing = whileFailing(snapshot, host, "policies");
@@ -149,8 +149,10 @@ function checkInMesh(snapshot: Snapshot, hop: Hop, direction: Direction, subject
     const selecting = relation.from ? policiesOn(direction, relation.from, objects) : [];
     const refuses = ({ tier, egress = [] }: Policy) =>
       tier === "NetworkPolicy" || egress.some(({ action }) => action === "Deny");
-    const sentence = `a policy restricts ${subject.name}, so it cannot use a whole network of --allow-address`;
-    return selecting.some(refuses) ? [denied("policy_egress", host, sentence, "Allow single addresses")] : [];
+    const sentence = `a policy restricts ${subject.name}, so it cannot use an address range in --allow-address`;
+    return selecting.some(refuses)
+      ? [denied("policy_egress", host, sentence, "Allow individual addresses instead")]
+      : [];
   }
   const verdicts = verdictsOn(hop, direction, relation, subject);
   const mayBeNamed =
@@ -275,19 +277,19 @@ function verdictsOn(
   };
   if (isAllowed) return [finding];
   if (rule?.unreadable !== undefined) {
-    const sentence = `${host.name} cannot read ${rule.unreadable}, so it denies all traffic of ${pod}`;
+    const sentence = `${host.name} cannot read ${rule.unreadable}, so it denies all traffic to and from ${pod}`;
     return [finding, denied(`policy_${direction}`, host, sentence, `Upgrade weave on ${host.name}`)];
   }
   const peer = (isEgress ? relation.to : relation.from)?.id || (isEgress ? packet.destination : packet.source);
   const traffic = packet.port === undefined ? "traffic without ports" : `port ${packet.port}/${packet.protocol}`;
   const what = `${traffic} ${isEgress ? "to" : "from"} ${peer}`;
   const address = isEgress ? packet.destination : packet.source;
-  const because = rule?.isForStrangers ? `, because no known container or host has ${address}` : "";
+  const because = rule?.isForStrangers ? `, because ${address} does not belong to any known container or host` : "";
   const [sentence, remedy] = rule
-    ? [`the rule ${rule.id} denies ${pod} ${what}${because}`, "Change that rule, or add one that takes precedence"]
+    ? [`rule ${rule.id} denies ${what} for ${pod}${because}`, "Change that rule, or add one that takes precedence"]
     : [
-        `no ${direction} rule of ${pod} allows ${what}`,
-        `Add a rule to ${policies.length === 1 ? `the policy ${policies[0]}` : "one of its policies"}${selectorHint(relation, direction, address)}`,
+        `no ${direction} rule for ${pod} allows ${what}`,
+        `Add a rule to ${policies.length === 1 ? `policy ${policies[0]}` : "one of its policies"}${selectorHint(relation, direction, address)}`,
       ];
   return [finding, denied(`policy_${direction}`, host, sentence, remedy)];
 }

@@ -29,7 +29,7 @@ const restAfterMs: Millis = 2_000;
  * For each policy domain, the owner name under which the kernel's reconciler keeps its guard rules (group-guard.ts).
  */
 const owners = { mesh: "policy", kubernetes: "pod policy" };
-const names = { mesh: "the rules of the mesh's policies", kubernetes: "the rules of the cluster's policies" };
+const names = { mesh: "the mesh policy rules", kubernetes: "the cluster policy rules" };
 
 interface Listener {
   /** Called when new policy rules are in force. */
@@ -96,7 +96,7 @@ export class DomainRules {
   warnings(): readonly string[] {
     if (!this.compiled?.cut.length) return [];
     return [
-      `the policies of ${abridged(this.compiled.cut, 3)} have too many rules, so some or all of them are not applied, and connections that they allow may be denied. Merge rules, or select fewer containers with each policy`,
+      `the policies for ${abridged(this.compiled.cut, 3)} have too many rules, so some or all of the rules are not applied, and connections that they allow may be denied. Merge rules, or select fewer containers with each policy`,
     ];
   }
 

@@ -15,21 +15,21 @@ export function findingText(relation: Relation, direction: Direction, service: P
   const { isolatedBy } = relation[direction];
   if (rule !== undefined && isOfClusterPolicy(rule)) return steps.join("; ");
   const refusal = isolatedBy.length === 1 ? ", which does not allow it" : "; none of them allows it";
-  const decision = rule === undefined ? refusal : `; the rule ${rule.id} allows it`;
+  const decision = rule === undefined ? refusal : `; rule ${rule.id} allows it`;
   return [...steps, `isolated by ${isolatedBy.join(", ") || "no policy"}${decision}`].join("; ");
 }
 
 function stepText({ tier, id, name, action }: PolicyRule): string {
-  return `the ${tier} rule ${id}${name === undefined ? "" : ` (${name})`} ${effects[action]}`;
+  return `${tier} rule ${id}${name === undefined ? "" : ` (${name})`} ${effects[action]}`;
 }
 
 /** Returns a sentence to append to a remedy, if an ordinary podSelector cannot match the peer at `address`. */
 export function selectorHint(relation: Relation, direction: Direction, address: string): string {
   const peer = direction === "egress" ? relation.to : relation.from;
   if (peer?.otherDomain !== undefined)
-    return ". To select a peer across the border of a cluster, a podSelector must require weave.cluster or weave.host";
+    return ". To select a peer across a cluster boundary, a podSelector must require weave.cluster or weave.host";
   if (peer?.id) return "";
   if (relation[direction].hasOtherNames)
-    return `. A rule with domainNames matches ${address} only after the container has resolved one of its names to it`;
-  return `. No podSelector matches ${address}, so name it in an ipBlock`;
+    return `. A rule with domainNames matches ${address} only after the container has resolved one of those names to that address`;
+  return `. No podSelector can match ${address}, so use an ipBlock`;
 }

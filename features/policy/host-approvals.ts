@@ -92,10 +92,10 @@ export class HostApprovals {
       const holders = this.#mesh.get().holders.get(name);
       if (holders === undefined || (this.names.get()?.has(name) ?? true)) return [];
       const ids = mentioning.map(({ id }) => id);
-      const problem = `the host ${name} gets no access by its name from ${abridged(ids, 3)}`;
+      const problem = `host ${name} is not granted access by name in ${abridged(ids, 3)}`;
       return holders.length > 1
-        ? `${problem}, because several hosts have that name. Run weave host rename on an admin`
-        : `${problem}, because no admin has approved it. If it is your machine, run on an admin: weave host trust ${name}`;
+        ? `${problem}, because several hosts have that name. Run weave host rename on an admin host`
+        : `${problem}, because no admin has trusted its key. If the host is yours, run this command on an admin host: weave host trust ${name}`;
     });
   }
 

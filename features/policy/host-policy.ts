@@ -286,9 +286,9 @@ export class HostPolicy {
     }
     const id = policyIdOf(policy);
     if (this.#cluster.objects.policies.has(id))
-      throw apiError("POLICY_OF_KUBERNETES", `${id} is a policy of Kubernetes. Delete it with kubectl`);
+      throw apiError("POLICY_OF_KUBERNETES", `${id} is a Kubernetes policy. Delete it with kubectl`);
     if (this.#mesh.shared.hasRecord(policy)) return false;
-    throw apiError("POLICY_UNKNOWN", `unknown policy ${id}; weave policy ls shows all`, { ...policy });
+    throw apiError("POLICY_UNKNOWN", `unknown policy ${id}; run weave policy ls to list policies`, { ...policy });
   }
 
   /**
@@ -364,7 +364,7 @@ export class HostPolicy {
     const view = this.state();
     const unreadable = this.#deps.levels.closures.get().find(({ isClosedHere }) => isClosedHere);
     if (unreadable !== undefined && view.state !== "failing")
-      return { state: "failing", problem: `this release cannot read ${unreadable.name}` };
+      return { state: "failing", problem: `this version of weave cannot read ${unreadable.name}` };
     const isEmpty = !this.#cluster.isKnown && !this.#mesh.shared.hasPolicies;
     return view.state === "in-force" && isEmpty ? { ...view, state: "unused" } : view;
   }
@@ -444,7 +444,7 @@ export class HostPolicy {
     const { resolved, objects, revision } = this.#mesh;
     const inputs = { rows: rowsOf(this.#deps.endpoints), objects: revision };
     return new ResolvedRules(this.#deps, {
-      name: "the addresses of the policies' domain names",
+      name: "the addresses of domain names used in policies",
       rows: derived(inputs, () => (this.hasDomainNames ? this.#mesh.rows() : []), areSameItems),
       sources: { resolved: resolvedNames.revision, names: namesRevision, objects: revision },
       // The sum grows with either revision. It is 0 while no rule can match any address for the container.

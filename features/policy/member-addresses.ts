@@ -68,7 +68,7 @@ export class PolicyMemberAddresses {
       const unknown = deniedNamesIn(policy).difference(new Set(this.all().map(({ name }) => name)));
       return [...unknown].map(
         (name) =>
-          `the policy ${policy.id} denies the host ${printable(name, nameLengthMax)}, but no host has that name. If the host was renamed, apply the policy with its new name`,
+          `policy ${policy.id} denies host ${printable(name, nameLengthMax)}, but no host has that name. If the host was renamed, update the name and apply the policy again`,
       );
     });
   }

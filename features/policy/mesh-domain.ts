@@ -134,13 +134,13 @@ export class MeshDomain implements PolicyDomain {
     const contested = Object.values(subjectsOf(this.objects)).flatMap(contestedBy);
     const shared = contested.map(
       ({ text }) =>
-        `policies allow no connection from or to ${text}, because containers with different policies share it. Give them the same policies`,
+        `all connections to and from ${text} are denied, because containers with different policies share that address. Give them the same policies`,
     );
     const networks = rows
       .filter((row) => mayUseNetwork(row) && [closed, restricted].some((all) => isAmong(row, all)))
       .map(
         ({ name }) =>
-          `${name} cannot use a whole network of --allow-address, because a policy restricts it. Allow single addresses`,
+          `${name} cannot use an address range in --allow-address, because a policy restricts it. Allow individual addresses instead`,
       );
     return [...new Set([...shared, ...networks])];
   }
@@ -153,7 +153,7 @@ function nonPodWarnings(rows: readonly EndpointRow[]): readonly string[] {
   const name = rows.find(({ labelled, isPod }) => labelled && !isPod)?.name;
   if (name === undefined) return [];
   return [
-    `${name} runs on a node and is not a pod, so it has no DNS name, and policies on other hosts take it for an unknown address. Run it as a pod, or on another host`,
+    `${name} is running on a node but is not a pod, so it has no DNS name, and policies on other hosts treat it as an unknown address. Run it as a pod, or on another host`,
   ];
 }
 

@@ -59,7 +59,7 @@ test("what other hosts would refuse is not applied, nor is what came with it", a
   const long = { egress: [{ to: Array.from({ length: 5_000 }, () => ({ ipBlock: { cidr: "10.0.0.0/8" } })) }] };
   for (const [bad, reason] of [
     [policy("no name"), /^shop\/no name: metadata.name: must be /],
-    [policy("long", long), /too long/],
+    [policy("long", long), /too large/],
   ] as const)
     await expect(first.of.apply([policy("good"), bad])).rejects.toThrow(reason);
   expect([...mesh.values]).toEqual([]);
@@ -71,7 +71,7 @@ test("containers of one id and name on two hosts are two", async () => {
   await second.start("web", "10.40.0.1");
   const [here, there] = known();
   expect(here).toEqual(["shop/web 10.32.0.1", "shop/web 10.40.0.1"]);
-  expect(() => endsMeant(first.objects, "web", "10.32.0.9", "mesh")).toThrow("several containers are called shop/web");
+  expect(() => endsMeant(first.objects, "web", "10.32.0.9", "mesh")).toThrow("several containers are named shop/web");
   expect(there).toEqual(here);
   await second.stop("web");
   expect(known()).toEqual([["shop/web 10.32.0.1"], ["shop/web 10.32.0.1"]]);
@@ -175,7 +175,7 @@ test("a write that the mesh refuses says how much of a file was applied", async 
     return read(names);
   };
   const manifests = ["one", "two"].map((name) => ({ apiVersion: "v1", kind: "Namespace", metadata: { name } }));
-  await expect(first.of.apply(manifests)).rejects.toThrow("only the first 1 of 2 objects, and not namespace/two");
+  await expect(first.of.apply(manifests)).rejects.toThrow("only the first 1 of 2 objects; cannot apply namespace/two");
 });
 
 test("a label that policies cannot see is a warning only if a policy of its namespace tests for its key", async () => {
@@ -188,7 +188,7 @@ test("a label that policies cannot see is a warning only if a policy of its name
   expect(first.of.warnings([row])).toEqual([]);
   await first.of.apply([policy("routed", testing("traefik.rule"))]);
   expect(first.of.warnings([row])).toEqual([
-    expect.stringContaining("shop/routed does not see the label traefik.rule of web"),
+    expect.stringContaining("shop/routed cannot match the traefik.rule label of web"),
   ]);
   expect(first.of.warnings([{ ...row, labelled: { namespace: "blog", labels: {} } }])).toEqual([]);
 });

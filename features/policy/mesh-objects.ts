@@ -173,7 +173,7 @@ export class MeshObjects {
     for (const [at, [name, value]] of values.entries())
       await this.#deps.share(name, value).catch((error: WeaveError) => {
         if (at === 0) throw error;
-        const text = `applied only the first ${at} of ${values.length} objects, and not ${name}: ${error.message}`;
+        const text = `applied only the first ${at} of ${values.length} objects; cannot apply ${name}: ${error.message}`;
         throw new WeaveError(error.code, text, { object: name, manifest: at });
       });
     return { applied: policies, changed };
@@ -247,7 +247,7 @@ export class MeshObjects {
         const missing = wanted.filter(([key, value]) => labelled.labels[key] !== value);
         if (missing.length === 0 || missing.some(([key, value]) => ignored[key] !== value)) return [];
         const label = missing[0]?.join("=");
-        return `the policy ${policyIdOf(metadata)} does not select ${name}, because its image has the label ${label} too. Run weave attach --label ${label} ${name}`;
+        return `policy ${policyIdOf(metadata)} does not select ${name}, because the label ${label} is also set by its image. Run weave attach --label ${label} ${name}`;
       });
     });
     return [...new Set([...texts, ...unselectableLabelWarnings(rows, this.#objects)])];
@@ -331,7 +331,7 @@ export function sharedValuesOf(manifests: readonly unknown[]) {
   const lost = values.findIndex(([name, value]) => !bytesEqual(value, last.get(name) ?? value));
   if (lost !== -1) {
     const object = nameIn(manifests[lost]);
-    const text = `${object} is given twice with different contents. Rename or remove one`;
+    const text = `${object} is defined twice with different contents. Rename or remove one of the definitions`;
     throw apiError("POLICY_INVALID", text, { object, manifest: lost });
   }
   return {
@@ -359,7 +359,7 @@ function sharedValueOf(name: string, said: object): readonly [name: string, valu
   const value = Buffer.from(JSON.stringify(said));
   if (isShareableValue(name, value)) return [name, value];
   const length = Math.ceil(value.length / 1024);
-  throw apiError("POLICY_INVALID", `${name} is too long: it has ${length} KiB, and the limit is 128 KiB`, {
+  throw apiError("POLICY_INVALID", `${name} is too large: it is ${length} KiB, but the limit is 128 KiB`, {
     object: name,
   });
 }

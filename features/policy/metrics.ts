@@ -21,7 +21,7 @@ export const policyMetrics: readonly Metric<PolicyReading>[] = [
   ),
   counter(
     "policy_allowed_connections_total",
-    "Connections of this host's pods allowed by each rule, for the 1,000 rules with the most connections.",
+    "Connections allowed by each rule for pods on this host. Limited to the 1,000 rules with the most connections.",
     ["policy", "rule"],
     used((policy) =>
       rulesOf(policy)
@@ -31,7 +31,7 @@ export const policyMetrics: readonly Metric<PolicyReading>[] = [
   ),
   gauge(
     "policy_rules_omitted",
-    "Rules left out of weave_policy_allowed_connections_total because there are too many.",
+    "Rules omitted from weave_policy_allowed_connections_total because there are too many.",
     [],
     used((policy) => [[Math.max(0, rulesOf(policy).length - rulesMax)]]),
   ),

@@ -37,7 +37,7 @@ test("withheld labels cause a warning, and return at the announced time", () => 
   const { seen, publish } = node();
   for (let change = 0; change < 300; change++) publish(0, { web: `${change}` });
   const { warnings, retryAt } = publish(0, { web: "last" });
-  expect(warnings).toEqual([expect.stringMatching(/take web for an unknown address.* change too often/)]);
+  expect(warnings).toEqual([expect.stringMatching(/treat web as an unknown address.* change too often/)]);
   expect(retryAt).toBeLessThan(10_000);
   expect(publish(retryAt, { web: "last" })).toEqual({ warnings: [], retryAt: never });
   expect(seen.values).toEqual({ web: "last" });

@@ -55,16 +55,18 @@ export class PodLabels {
       let facts = pod && factsOf(pod, namespaces);
       const withhold = (reason: string) => {
         facts = undefined;
-        warnings.add(`policies outside this cluster take ${pod?.id} for an unknown address, because ${reason}`);
+        warnings.add(`policies outside this cluster treat ${pod?.id} as an unknown address, because ${reason}`);
       };
       const isChange = () => before.has(port) && !isSameJson(facts, before.get(port));
       const allowedAt = Math.min(this.#budgets.exceededUntil(wholeNode), this.#budgets.exceededUntil(port));
       if (JSON.stringify(facts ?? {}).length > publishedPodBytesMax)
         withhold(
-          `its labels and those of its namespace exceed ${publishedPodBytesMax / 1024} KiB. Use fewer or shorter labels`,
+          `its labels and its namespace's labels exceed ${publishedPodBytesMax / 1024} KiB. Use fewer or shorter labels`,
         );
       if (facts !== undefined && now < allowedAt && isChange()) {
-        withhold("its labels or those of its namespace change too often. Keep changing values in annotations");
+        withhold(
+          "its labels or its namespace's labels change too often. Use annotations for values that change frequently",
+        );
         retryAt = Math.min(retryAt, allowedAt);
       }
       if (isChange()) this.#charge(now, port, pods.size);

@@ -52,8 +52,8 @@ test("an end is an address, or a pod by a name that is its own, and both ends ha
 });
 
 test.each([
-  ["web", "db", /web is in several namespaces/],
-  ["shop/we", "db", /no container or host on the mesh has this name/],
+  ["web", "db", /web exists in several namespaces/],
+  ["shop/we", "db", /no container or host in the mesh has this name/],
   ["eb", "db", /no container/],
   ["", "db", /no container/],
   ["lab/new", "db", /no address yet/],
@@ -80,7 +80,7 @@ test("what the kernel does not tell is no zero", () => {
     const { dropped, policies } = policyStatusView(objects, state, counts, () => undefined);
     return [dropped.ingress, policies[0]?.pods, policies[0]?.rules];
   };
-  const selections = [{ selector: "all containers in the namespace shop", count: 2, offline: 0, hidden: 0 }];
+  const selections = [{ selector: "all containers in namespace shop", count: 2, offline: 0, hidden: 0 }];
   const rule = { rule: "ingress 1", selections, otherPeers: [], ports: null, connections: 7 };
   expect(view(new Map([[counterOf(letting!), 7]]))).toEqual([0, ["shop/web"], [rule]]);
   expect(view(undefined)).toEqual([null, ["shop/web"], [{ ...rule, connections: null }]]);

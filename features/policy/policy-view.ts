@@ -141,7 +141,7 @@ function ruleViews(
       otherPeers: [
         ...(rule.peers?.filter((peer) => peer.kind === "block").map(peerText) ?? ["any address"]),
         ...(rule.domainNames ?? []),
-        ...(deniesStrangers.has(rule.id) ? ["addresses in the mesh that no known container or host has"] : []),
+        ...(deniesStrangers.has(rule.id) ? ["mesh addresses that do not belong to any known container or host"] : []),
       ],
       ports: rule.ports?.map(portText) ?? null,
       ...(rule.name && { name: rule.name }),
@@ -184,8 +184,8 @@ export function endsMeant(cluster: Cluster, from: string, to: string, source: ke
 
 /** The explanation for an unknown name in error messages, for each policy domain. */
 const nameless = {
-  kubernetes: "no pod has this name. For a pod in its node's network use the node's address",
-  mesh: "no container or host on the mesh has this name. See weave ps --all-hosts",
+  kubernetes: "no pod has this name. For a pod that uses the host network, use the node's address",
+  mesh: "no container or host in the mesh has this name. See weave ps --all-hosts",
 };
 
 /** Returns the pods that have this name, with or without its namespace and its owner. */
@@ -205,9 +205,9 @@ function addressesMeant(cluster: Cluster, text: string, source: keyof typeof nam
   const unknown = (reason: string) => apiError("POLICY_POD_NOT_FOUND", reason, { pod: text });
   if (pod === undefined) throw unknown(`${text} is not an address, and ${nameless[source]}`);
   if (named.some(({ id }) => id !== pod.id))
-    throw unknown(`${text} is in several namespaces: write a whole name, such as ${pod.id}`);
+    throw unknown(`${text} exists in several namespaces; use a qualified name such as ${pod.id}`);
   if ((source === "mesh" || pod.otherDomain) && named.length > 1)
-    throw unknown(`several containers are called ${pod.id}: use an address from weave ps --all-hosts`);
+    throw unknown(`several containers are named ${pod.id}; use an address from weave ps --all-hosts`);
   if (pod.addresses.length === 0) throw unknown(`${pod.id} has no address yet`);
   return pod.addresses;
 }

@@ -7,7 +7,7 @@ import type { PolicySelector } from "./objects/selector.ts";
 export function peerText(peer: Peer): string {
   if (peer.kind === "block")
     return rangeText(peer.block) + (peer.except.length > 0 ? ` except ${peer.except.map(rangeText).join(", ")}` : "");
-  const others = peer.otherDomains === "all" ? ", and all of other policy domains" : "";
+  const others = peer.otherDomains === "all" ? ", and everything in other policy domains" : "";
   return `${selectorText(peer.pods) || "all containers"} in ${namespacesText(peer.namespaces)}${others}`;
 }
 
@@ -19,7 +19,7 @@ export function portText({ protocol, port }: PolicyPort): string {
 }
 
 function namespacesText(namespaces: string | PolicySelector): string {
-  if (typeof namespaces === "string") return `the namespace ${namespaces}`;
+  if (typeof namespaces === "string") return `namespace ${namespaces}`;
   return namespaces.requirements.length === 0 ? "all namespaces" : `namespaces with ${selectorText(namespaces)}`;
 }
 

@@ -19,7 +19,7 @@ export function unlabelledEnd(
   const entries = directory.all().toSorted((a, b) => a.network - b.network);
   const containers = entries.filter(({ kind, name }) => kind === "container" && name === text);
   if (new Set(containers.map(({ host, id }) => `${host} ${id}`)).size > 1) {
-    const reason = `several containers are called ${text}: use an address from weave ps --all-hosts`;
+    const reason = `several containers are named ${text}; use an address from weave ps --all-hosts`;
     throw apiError("POLICY_POD_NOT_FOUND", reason, { pod: text });
   }
   if (containers.length > 0) return { address: containers[0]?.addresses[0], isHost: false };

@@ -19,7 +19,7 @@ export function unselectableLabelWarnings(
       if (labelled === undefined || Object.hasOwn(labelled.labels, key)) return [];
       if (typeof namespaces === "string" && namespaces !== labelled.namespace) return [];
       if (!description?.fromLabels.unselectable?.includes(key)) return [];
-      return `the policy ${policy} does not see the label ${key} of ${name}, because Kubernetes would refuse its value. Use a value of up to 63 letters, digits, dots, hyphens and underscores, or select another label`;
+      return `policy ${policy} cannot match the ${key} label of ${name}, because its value is not valid in Kubernetes. Use a value of up to 63 letters, digits, dots, hyphens and underscores, or select a different label`;
     }),
   );
 }

@@ -77,7 +77,7 @@ export class PortMapping implements Feature {
   statusLine(): string {
     if (!this.#mapping) return this.#failure === undefined ? portMappingTexts.pending : "none";
     const { external, gateway, path } = this.#mapping;
-    return `${formatEndpoint(external)}, by ${gateway.protocol} from ${path.gateway}`;
+    return `${formatEndpoint(external)}, via ${gateway.protocol} from ${path.gateway}`;
   }
 
   warnings(): readonly string[] {
@@ -103,11 +103,11 @@ export class PortMapping implements Feature {
       .filter(({ peer }) => peer === self)
       .map(({ remote }) => hostOf(remote))
       .filter(isPublicIpv4);
-    const claim = `the gateway ${path.gateway} reports ${formatEndpoint(external)}`;
+    const claim = `gateway ${path.gateway} reports ${formatEndpoint(external)}`;
     if (seen.length > 0 && !seen.includes(external.host))
       return `${claim}, but other hosts see this host at ${seen[0]}`;
     if (outside.length > 0 && outside.every(({ outbound, oneWay }) => outbound && oneWay))
-      return `${claim}, but other hosts cannot connect there; this host's firewall must also allow port ${port}`;
+      return `${claim}, but other hosts cannot connect to that address; this host's firewall must also allow port ${port}`;
     return undefined;
   }
 

@@ -35,11 +35,11 @@ async function mapAt(respond: (request: string) => [status: number, body: string
 test.each([
   { cause: "100.64.1.1:6783, which is not a public address", body: at("100.64.1.1") },
   { cause: "reports ?[2J", body: at("\x1b[2J") },
-  { cause: "refers to another machine, 127.0.0.8", body: "", location: "http://127.0.0.8/" },
-  { cause: "refers to another machine, 127.0.0.9", body: service("http://127.0.0.9/") },
-  { cause: "not valid", body: "", location: "file:///etc/shadow" },
+  { cause: "points to a different machine, 127.0.0.8", body: "", location: "http://127.0.0.8/" },
+  { cause: "points to a different machine, 127.0.0.9", body: service("http://127.0.0.9/") },
+  { cause: "invalid response", body: "", location: "file:///etc/shadow" },
   { cause: "more than 65536 bytes", body: "x".repeat(1_000_000) },
-  { cause: "without port mapping", body: "<".repeat(60_000) },
+  { cause: "does not advertise a port mapping service", body: "<".repeat(60_000) },
 ])("a gateway fails with: $cause", async ({ cause, body, location }) => {
   await expect(mapAt(() => [200, body], location)).rejects.toThrow(cause);
 });

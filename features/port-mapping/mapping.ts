@@ -27,7 +27,7 @@ export function isPublicIpv4(host: string): boolean {
  * @throws an error whose message tells the user the cause
  */
 export async function createMapping(path: GatewayPath, nonce: Uint8Array, wantedPort: number): Promise<Mapping> {
-  let cause = "does not answer PCP, NAT-PMP or UPnP";
+  let cause = "does not respond to PCP, NAT-PMP or UPnP";
   for (const find of [findPcp, findNatPmp, findUpnp])
     try {
       const gateway = await find(path, nonce);
@@ -35,7 +35,7 @@ export async function createMapping(path: GatewayPath, nonce: Uint8Array, wanted
     } catch (error) {
       cause = printable((error as Error).message, 200);
     }
-  throw new Error(`the gateway ${path.gateway} ${cause}`);
+  throw new Error(`gateway ${path.gateway} ${cause}`);
 }
 
 /**
@@ -56,7 +56,7 @@ export async function mapBoth(path: GatewayPath, gateway: Gateway, wantedPort: n
         await gateway.unmap("TCP", external.port).catch(() => ignoreError("unused-port-mapping-remains"));
     }
   }
-  throw new Error(`refused ${portsTriedMax} ports as taken or not permitted`);
+  throw new Error(`rejected ${portsTriedMax} ports as in use or not allowed`);
 }
 
 /**
@@ -66,7 +66,7 @@ export async function mapBoth(path: GatewayPath, gateway: Gateway, wantedPort: n
 async function mapUdpBeside({ host, port }: Endpoint, path: GatewayPath, gateway: Gateway): Promise<boolean> {
   if (!isPublicIpv4(host) || port === 0)
     throw new Error(
-      `reports ${host.slice(0, 40)}:${port}, which is not a public address: it may be behind another NAT`,
+      `reports ${host.slice(0, 40)}:${port}, which is not a public address; it may be behind another NAT`,
     );
   // Gateways often offer the next higher port. The two ports after weave's own are unsuitable: other hosts let only
   // VXLAN packets out to these port numbers, so their other packets would never reach the mapping.

@@ -18,10 +18,10 @@ function exchange(path: GatewayPath, bytes: Buffer, matches = (_answer: Buffer) 
 }
 
 function succeeded(answer: Buffer | undefined, length: number): Buffer {
-  if (!answer) throw new Error("stopped answering");
-  if (answer[3] === notAuthorized) throw new Error("does not permit the mapping");
-  if (answer[3] !== 0) throw new Error(`refused the mapping with code ${answer[3]}`);
-  if (answer.length < length) throw new Error("sent an answer that is not valid");
+  if (!answer) throw new Error("stopped responding");
+  if (answer[3] === notAuthorized) throw new Error("does not allow the mapping");
+  if (answer[3] !== 0) throw new Error(`rejected the mapping with code ${answer[3]}`);
+  if (answer.length < length) throw new Error("sent an invalid response");
   return answer;
 }
 

@@ -32,7 +32,7 @@ export async function findUpnp(path: GatewayPath): Promise<Gateway | undefined> 
     const call = callerOf(url, field(service, "serviceType") ?? "");
     if (!["", "0.0.0.0"].includes(await externalAddress(call))) return gatewayOf(path, call);
   }
-  throw new Error(services.length > 0 ? "has no public address" : "sent a description without port mapping");
+  throw new Error(services.length > 0 ? "has no public address" : "does not advertise a port mapping service");
 }
 
 /**
@@ -66,7 +66,7 @@ function gatewayOf(path: GatewayPath, call: Call): Gateway {
       // the gateway's table, and break invitation tokens, which contain the port.
       if (fault === faults.portTaken && (await isOurs(transport, port))) return { host, port };
       if (fault === faults.portTaken || fault === faults.notAuthorized) return undefined;
-      if (fault !== 0) throw new Error(`refused the mapping with code ${fault}`);
+      if (fault !== 0) throw new Error(`rejected the mapping with code ${fault}`);
       return { host, port };
     },
     unmap: (transport, port) => call("DeletePortMapping", keyOf(transport, port)),
@@ -94,8 +94,8 @@ function field(xml: string, name: string): string | undefined {
 
 function urlOn({ gateway }: GatewayPath, text = "", base?: string): URL {
   const url = URL.parse(text, base);
-  if (url?.protocol !== "http:") throw new Error("sent an answer that is not valid");
-  if (url.hostname !== gateway) throw new Error(`refers to another machine, ${url.hostname.slice(0, 64)}`);
+  if (url?.protocol !== "http:") throw new Error("sent an invalid response");
+  if (url.hostname !== gateway) throw new Error(`points to a different machine, ${url.hostname.slice(0, 64)}`);
   return url;
 }
 
@@ -109,6 +109,6 @@ async function fetchText(url: URL, post?: { readonly action: string; readonly bo
     });
     return { status: answer.statusCode || 500, text: await wholeText(answer.setEncoding("utf8"), answerBytesMax) };
   } catch (cause) {
-    throw new Error(`sent no valid HTTP answer (${(cause as Error).message})`, { cause });
+    throw new Error(`did not send a valid HTTP response (${(cause as Error).message})`, { cause });
   }
 }

@@ -53,9 +53,9 @@ export function firstHostOf(deps: BindingDeps, service: PublishedService, old: P
   if (first !== undefined && others.length === 0) return first;
   const reason =
     first === undefined
-      ? `no host runs a container called ${service.name}`
-      : `${hostNames(deps, [first, ...others]).join(", ")} each have a container called ${service.name}`;
-  throw apiError("PUBLISH_REFUSED", `${reason}. Choose its host with --host, or allow every host with --may-move`);
+      ? `no host is running a container named ${service.name}`
+      : `${hostNames(deps, [first, ...others]).join(", ")} each have a container named ${service.name}`;
+  throw apiError("PUBLISH_REFUSED", `${reason}. Specify the host with --host, or allow any host with --may-move`);
 }
 
 /**
@@ -70,9 +70,9 @@ export function rivalsWarning(deps: BindingDeps, publication: Publication): stri
   const own = hostNameOf(deps, boundTo);
   const others = hostNames(deps, rivals);
   return [
-    `stays with ${own}, but the name ${name} is claimed by ${others.join(", ")}.`,
+    `remains bound to ${own}, but the name ${name} is claimed by ${others.join(", ")}.`,
     `To move the port, run ${addCommand(publication)} --host ${others[0]}.`,
-    `To reserve the name, run this on an admin: weave dns approve ${own} ${name}`,
+    `To reserve the name, run this command on an admin host: weave dns approve ${own} ${name}`,
   ].join(" ");
 }
 

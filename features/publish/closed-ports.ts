@@ -45,7 +45,7 @@ export class ClosedPorts {
     this.#deps = deps;
     this.#publisher = publisher;
     this.controller = deps.controllers.add({
-      name: "the list of published ports at which no program listens",
+      name: "the list of published ports with no listener",
       warningKind: "networks",
       enforces: [],
       inputs: { services: publisher.revision, rows: rowsOf(deps.table), due: this.#due },

@@ -102,14 +102,14 @@ function isPublic({ excluded }: PublishFacts, address: string): boolean {
 }
 
 const subjectOf = ({ hostPorts }: PublishedPort, { host }: Arrival) =>
-  `the published port ${publishedPortsText(hostPorts)} of ${host.name}`;
+  `published port ${publishedPortsText(hostPorts)} on ${host.name}`;
 
 function withoutTarget(port: PublishedPort, arrival: Arrival): Denial {
   const { host } = arrival;
   const state =
     port.target === undefined
       ? (port.whyWaiting ?? "has no container")
-      : `refuses IPv6 clients: ${port.whyIpv4Only ?? "it has no IPv6 target yet"}`;
+      : `is unavailable over IPv6: ${port.whyIpv4Only ?? "it has no IPv6 target yet"}`;
   // These texts end with their remedy, if they have one.
   const [sentence, ...remedy] = state.split(". ");
   return denied("no_gateway", host, `${subjectOf(port, arrival)} ${sentence}`, remedy.join(". ") || undefined);
@@ -120,7 +120,7 @@ function needsPublicAddress(port: PublishedPort, arrival: Arrival): Denial {
   return denied(
     "private_client",
     host,
-    `${subjectOf(port, arrival)} does not serve local clients at ${packet.destination}`,
+    `${subjectOf(port, arrival)} does not serve local clients on ${packet.destination}`,
     `Connect to a public address of ${host.name}, or to ${port.name} directly`,
   );
 }
@@ -145,12 +145,12 @@ function refusalOf(snapshot: Snapshot, facts: PublishFacts, port: PublishedPort,
       if (isFromRuntimeBridge(arrival)) return fromRuntimeBridge(entry.interface);
       if (!isServed)
         return refuse(
-          `serves only clients on the internet, and ${source} is a private address or behind a route`,
-          `To serve it, run on ${host.name}: ${addCommand({ ...port, masquerade: true })}`,
+          `serves only internet clients, and ${source} is a private address or is behind a route`,
+          `To serve this client, run this command on ${host.name}: ${addCommand({ ...port, masquerade: true })}`,
         );
       const back = interfaceTowards(snapshot, host.key, source);
       if (back === undefined || entry.interface === undefined || back === entry.interface) return undefined;
-      return refuse(`refuses ${source} on ${entry.interface}, because the route to that address leads through ${back}`);
+      return refuse(`denies ${source} on ${entry.interface}, because the route to that address goes through ${back}`);
     }
     case "egress":
       return fromRuntimeBridge(egressBridge);
@@ -162,7 +162,7 @@ function refusalOf(snapshot: Snapshot, facts: PublishFacts, port: PublishedPort,
       );
       if (isGatewayClient && isPublic(facts, destination)) return undefined;
       return refuse(
-        `serves a client on the mesh only at a public IPv4 address, and only if ${host.name} is that client's gateway`,
+        `serves mesh clients only on a public IPv4 address, and only if ${host.name} is the client's gateway`,
         `Connect to ${port.name} directly`,
       );
     }

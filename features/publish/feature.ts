@@ -29,7 +29,7 @@ export function publishFeature(deps: ReturnRoutesDeps): Feature & {
   const portWarnings = () =>
     [...publisher.problems()].flatMap(([publication, problem]) =>
       [problem, rivalsWarning(deps, publication)].flatMap((text) =>
-        text ? `the published port ${publishedPortsText(publication.hostPorts)} ${text}` : [],
+        text ? `published port ${publishedPortsText(publication.hostPorts)} ${text}` : [],
       ),
     );
   return {

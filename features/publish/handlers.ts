@@ -35,7 +35,7 @@ async function waitWhile({ clock }: PublishDeps, isPending: () => boolean): Prom
 /** @throws NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_INVALID */
 function serviceOf(deps: PublishDeps, request: Record<"name" | "network" | "ports", string>) {
   if (!containerName.test(request.name) || isIpv4(request.name))
-    throw invalid(request.name, "name one container, as weave ps --all-hosts does");
+    throw invalid(request.name, "specify a single container, as named in weave ps --all-hosts");
   const name = nameFor(request.name, deps.domain).slice(0, -deps.domain.length - 1);
   return { network: deps.networks.get(request.network).name, name, ...parsePorts(request.ports) };
 }
@@ -76,16 +76,19 @@ function viewOf(
 function requestedHost(deps: PublishDeps, host: string | undefined, mayMove: boolean): PeerKey | null | undefined {
   if (host === undefined) return mayMove ? null : undefined;
   if (!mayMove) return deps.peerKeyOf(host);
-  throw apiError("PUBLISH_INVALID", "--host keeps the port on one host, and --may-move does not. Use only one of them");
+  throw apiError(
+    "PUBLISH_INVALID",
+    "--host and --may-move cannot be used together: --host keeps the port on one host, and --may-move lets it move",
+  );
 }
 
 function refusalOf(deps: PublishDeps, publisher: Publisher, wanted: PublishedService & Pick<Publication, "hostPorts">) {
-  if (deps.isNode) return "a Kubernetes node publishes ports by a Service. Use a host outside the cluster";
+  if (deps.isNode) return "Kubernetes nodes publish ports through Services. Use a host outside the cluster";
   if (deps.ipam().mode === "routed") return "a routed mesh has no gateways. Run a proxy with docker run -p";
   if (!deps.mayUseNetwork(deps.self, numberOf(wanted.network)))
-    return `this host is confined to other networks than ${wanted.network}. weave host ls lists them`;
+    return `this host is confined and has no access to network ${wanted.network}. Run weave host ls to list its networks`;
   const used = publisher.usedAmong(wanted.hostPorts, deps.platform.listeningPorts());
-  return used && `${used}. Choose another port of this host, as in HOST_PORT:${wanted.ports.first}`;
+  return used && `${used}. Choose a different host port, as in HOST_PORT:${wanted.ports.first}`;
 }
 
 export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: () => Promise<void>) {
@@ -97,7 +100,7 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
   async function approve(host: PeerKey, service: PublishedService, value: object | undefined) {
     const key = { host, id: publishedPortId(service) };
     if (value || publisher.approved.hasRecord(key)) return { changed: await publisher.approved.change(key, value) };
-    throw apiError("PUBLISH_UNKNOWN", "that host has no such approval. weave publish ls lists the approvals");
+    throw apiError("PUBLISH_UNKNOWN", "that host has no such approval. Run weave publish ls to list approvals");
   }
 
   /**
@@ -147,7 +150,7 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
       const isUnknown = () => !request.mayBeAbsent && !publishedAt(added.hostPorts) && !publisher.knows(added);
       await waitWhile(deps, isUnknown);
       if (isUnknown()) {
-        const text = `no container has the name ${added.name} on the network ${added.network}. Start it first; weave ps --all-hosts lists the names`;
+        const text = `there is no container named ${added.name} on network ${added.network}. Start the container first, or run weave ps --all-hosts to check its name`;
         throw apiError("PUBLISH_UNKNOWN", text);
       }
       const boundTo = host === undefined ? firstHostOf(deps, added, publishedAt(added.hostPorts)) : host;
@@ -168,7 +171,7 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
       const host = deps.peerKeyOf(request.host);
       const service = serviceOf(deps, request);
       if (!isConfinedFrom(deps, host, service)) return approve(host, service, {});
-      const text = `${request.host} is confined to other networks than ${service.network}. weave host confine changes that`;
+      const text = `${request.host} is confined and has no access to network ${service.network}. Use weave host confine to change its networks`;
       throw apiError("PUBLISH_REFUSED", text);
     },
     "DELETE /v1/published/approvals": async (request) => {
@@ -179,7 +182,7 @@ export function publishHandlers(deps: PublishDeps, publisher: Publisher, apply: 
       if (!range) return answer;
       throw apiError(
         "PUBLISH_REFUSED",
-        `the approval of ${publishedPortsText(range.ports)} covers these ports. Withdraw it too`,
+        `the approval for ${publishedPortsText(range.ports)} still covers these ports. Revoke it too`,
       );
     },
   } satisfies Partial<Handlers>;

@@ -39,9 +39,9 @@ export function ipv6Beside(meshPrefix: Uint8Array | undefined, ipv4: string | un
  */
 export async function ipv6ObstacleOfHost(mtu: number): Promise<string | undefined> {
   if ((await outsideInterfaces("IPv6")).length === 0) return "this host has no IPv6 address";
-  if (!carriesIpv6(mtu)) return `the mesh's MTU is ${mtu} bytes, and IPv6 needs 1280`;
+  if (!carriesIpv6(mtu)) return `the mesh MTU is ${mtu} bytes, but IPv6 requires at least 1280`;
   if (await canForwardIpv6()) return undefined;
-  return "this host does not forward IPv6, and before Linux 6.17 that is a setting for all interfaces. Set net.ipv6.conf.all.forwarding=1, and accept_ra=2 on an uplink that the kernel configures from router advertisements";
+  return "IPv6 forwarding is disabled on this host, and before Linux 6.17 it can only be enabled for all interfaces at once. Set net.ipv6.conf.all.forwarding=1, and set accept_ra=2 on any uplink that the kernel configures from router advertisements";
 }
 
 /**

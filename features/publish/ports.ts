@@ -161,6 +161,6 @@ export function readPorts(text: string): Pick<Publication, "hostPorts" | "ports"
 export function parsePorts(text: string): Pick<Publication, "hostPorts" | "ports"> {
   const parsed = readPorts(text);
   if (parsed !== undefined) return parsed;
-  const reason = `${text} is not a valid port. Use 1 to ${portMax}, as in 25, 2222:22, 53/udp or 27015-27020/udp. A range has the same numbers on the host and in the container`;
+  const reason = `${text} is not a valid port. Use ports from 1 to ${portMax}, as in 25, 2222:22, 53/udp or 27015-27020/udp. A range must use the same port numbers on the host and in the container`;
   throw apiError("PUBLISH_INVALID", reason, { ports: text });
 }

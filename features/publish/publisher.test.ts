@@ -53,7 +53,7 @@ test("a host that lacks its address is told to expose itself only on a separate 
       return [...publisher.problems().values()].join();
     }),
   );
-  expect(onDefault).toMatch(/^waits until this host has its address(?!.*expose)/);
+  expect(onDefault).toMatch(/^is waiting for this host to get its mesh address(?!.*expose)/);
   expect(onSeparate).toContain("weave expose --network back");
 });
 

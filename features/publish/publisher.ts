@@ -146,7 +146,7 @@ export class Publisher {
     this.#uplinks = new PublishedUplinks(deps.kernel, deps.platform);
     this.revision = derived({ stored: this.#stored, approvals: this.approved.entries }, (values) => values);
     this.#controller = deps.controllers.add({
-      name: "the ports of weave publish",
+      name: "the published ports",
       warningKind: "networks",
       enforces: ["ports", "members"],
       inputs: {
@@ -309,7 +309,7 @@ export class Publisher {
     if (closed === undefined) return undefined;
     const services = [publication, ...this.approvalsOf(this.#deps.self, publication)];
     if (!services.some(({ ports }) => closed.includes(publishedPortsText(ports)))) return undefined;
-    return `waits for a program in ${publication.name} to listen on ${publishedPortsText(publication.ports)}, at an address other than localhost`;
+    return `is waiting for a program in ${publication.name} to listen on port ${publishedPortsText(publication.ports)} on an address other than localhost`;
   }
 
   /** Returns why the port refuses IPv6 clients. Returns undefined if it serves them, or if it has no container. */
@@ -318,10 +318,10 @@ export class Publisher {
     const entry = this.#deps.directory.at(target ?? "");
     if (entry === undefined) return undefined;
     if (!entry.addresses.includes(this.#ipv6Of(target) ?? ""))
-      return `${name} has no IPv6 address. Give its network IPv6 (docs/guides/networks.md#ipv6), and restart it`;
+      return `${name} has no IPv6 address. Enable IPv6 on its network (see docs/guides/networks.md#ipv6) and restart the container`;
     if (this.#ipv6Obstacle !== undefined || publication.masquerade) return this.#ipv6Obstacle;
     if (this.#hasReturnRoute(publication, entry, this.#ipv6Of(this.#ownAddressFor(publication)))) return undefined;
-    return `${name} cannot answer IPv6 through this host. If this persists, run weave status on ${entry.hostName}`;
+    return `${name} cannot reply to IPv6 clients through this host. If this persists, run weave status on ${entry.hostName}`;
   }
 
   /**
@@ -358,37 +358,38 @@ export class Publisher {
     const { name, network, ports, hostPorts, boundTo, target = "" } = publication;
     const own = hostEntryIn(directory, self, numberOf(network));
     const entry = directory.at(target);
-    const waitsFor = (command: string) => `waits for an approval. Run this on an admin: ${command}`;
+    const waitsFor = (command: string) => `is waiting for approval. Run this command on an admin host: ${command}`;
     // First report a local server that the port hides, because the rules capture the port even without a container.
     const used = this.usedAmong(hostPorts, listening);
     if (used)
-      return `hides another server: ${used}. To reach that server, run weave publish rm ${publishedPortsText(hostPorts)}`;
+      return `is shadowing another server: ${used}. To reach that server, run weave publish rm ${publishedPortsText(hostPorts)}`;
     // On the default network, do not suggest `weave expose`: the host takes its address by itself, and that command
     // would open all of its ports.
     if (!own && network === defaultNetworkName)
-      return "waits until this host has its address on the mesh. If this persists, a warning of weave status says why";
-    if (!own) return `waits for an address of this host on ${network}. Run weave expose --network ${network}`;
+      return "is waiting for this host to get its mesh address. If this persists, check the warnings in weave status";
+    if (!own)
+      return `is waiting for this host to get an address on network ${network}. Run weave expose --network ${network}`;
     if (boundTo !== self && !this.#isApproved(publication) && this.#replicasOf(publication).length === 0)
       return waitsFor(
         `weave publish approve ${own.hostName} ${name} ${publishedPortsText(ports)}${networkOption(publication)}`,
       );
     if (this.awaitsReturnRoute(publication)) {
       const host = directory.at(this.#replicasOf(publication)[0] ?? "")?.hostName;
-      return `waits until ${name} can answer through this host. If this persists, run weave status on ${host}`;
+      return `is waiting until ${name} can reply through this host. If this persists, run weave status on ${host}`;
     }
     if (!entry && boundTo !== null && !this.#deps.mayUseNetwork(boundTo, numberOf(network)))
-      return `stays with a host that is no longer on the network ${network}. Run ${addCommand(publication)} --host HOST`;
+      return `is bound to a host that is no longer on network ${network}. Run ${addCommand(publication)} --host HOST`;
     if (!entry && boundTo !== null)
-      return `waits for a container with the name ${name} on ${hostNameOf(this.#deps, boundTo)}`;
+      return `is waiting for a container named ${name} on ${hostNameOf(this.#deps, boundTo)}`;
     if (!entry && this.knows(publication))
-      return `waits for a container: those called ${name} are stopped, or the name is taken. See weave dns ls`;
-    if (!entry) return `waits for a container with the name ${name} on the network ${network}`;
-    if (entry.host !== self && !present().has(entry.host)) return `leads to ${entry.hostName}, which is unreachable`;
+      return `is waiting for a container: all containers named ${name} are stopped, or the name is taken. See weave dns ls`;
+    if (!entry) return `is waiting for a container named ${name} on network ${network}`;
+    if (entry.host !== self && !present().has(entry.host)) return `forwards to ${entry.hostName}, which is unreachable`;
     if (entry.host !== self && !publication.masquerade && this.#isClosed(entry))
       return waitsFor(`weave route approve --use ${entry.hostName} default`);
     const isRouted = table.all().some((row) => row.routes && addressesOn(row).includes(target));
     if (isRouted && !this.#hostsOfDefault(routeApprovals).includes(self))
-      return "leads to a container of this host whose label weave.route sends its replies to a gateway. Remove that label";
+      return "forwards to a container on this host whose weave.route label sends its replies to a gateway. Remove that label";
     return this.#uplinks.problemOf("IPv4") ?? (publication.targetIpv6 && this.#uplinks.problemOf("IPv6"));
   }
 
@@ -401,7 +402,9 @@ export class Publisher {
     const own = [0, 1, 2].map((offset) => this.#deps.port + offset);
     const used = [...own, ...listening[protocol]].find((port) => first <= port && port <= last);
     if (used === undefined) return undefined;
-    return own.includes(used) ? `weave uses port ${used}` : `this host uses port ${used}/${protocol} (see ss -tulpn)`;
+    return own.includes(used)
+      ? `weave is using port ${used}`
+      : `port ${used}/${protocol} is in use on this host (see ss -tulpn)`;
   }
 
   /**

@@ -239,7 +239,7 @@ test("the flows of a target that was written only by a failed run end too", asyn
   home.machine.refused.add("next hops of published ports");
   await Promise.all([stop("web1"), start("web2", second)]);
   expect(home.machine.targets()).toEqual([second]);
-  expect(home.context.barrier.failures()).toEqual([{ name: "the ports of weave publish", reason: "refused" }]);
+  expect(home.context.barrier.failures()).toEqual([{ name: "the published ports", reason: "refused" }]);
   home.machine.connect("udp", second);
   await Promise.all([stop("web2"), start("web3", third)]);
   home.machine.refused.clear();

@@ -135,7 +135,8 @@ export function returnRoutesState(routes: readonly ReturnRouteInside[]): KernelS
     const index = gateways.indexOf(route.gateway);
     const table = tables[index];
     const markBits = trackedMark << (index + 1);
-    if (table === undefined) throw new Error(`more than ${tables.length} hosts may publish them. Withdraw an approval`);
+    if (table === undefined)
+      throw new Error(`more than ${tables.length} hosts are approved to publish them. Revoke an approval`);
     return { ...rulesOf(route, markBits, routes), ...routingOf(route, table, markBits) };
   });
   // Remove duplicates: a rule that names no port or address is the same for all routes through one publishing host.

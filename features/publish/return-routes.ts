@@ -102,7 +102,7 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
     this.#closedPorts = closedPorts;
     this.#health = new GatewayHealth(deps);
     this.#controller = deps.controllers.add({
-      name: "the return routes of published ports",
+      name: "the return routes for published ports",
       warningKind: this.warningKind,
       enforces: ["ports", "members"],
       inputs: {
@@ -177,8 +177,8 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
 
   warnings(): readonly string[] {
     return Array.from(this.#failures, ([port, { isIpv4InForce, reason }]) => {
-      const clients = isIpv4InForce ? " IPv6 clients" : "";
-      return `${this.#deps.table.get(port)?.name} cannot answer${clients} through the host that publishes its ports: ${reason}`;
+      const clients = isIpv4InForce ? " to IPv6 clients" : "";
+      return `${this.#deps.table.get(port)?.name} cannot reply${clients} through the host that publishes its ports: ${reason}`;
     });
   }
 
@@ -218,7 +218,7 @@ export class ReturnRoutes implements NamespaceOwner<Plan> {
     for (const { hostInterface: port } of rows) {
       const wanted = plan?.get(port) ?? [];
       const device = plan && this.#withoutIpv6.get(plan)?.get(port);
-      const reason = refusal ?? (device && `${device} has no IPv6 address. Switch IPv6 on, and restart the container`);
+      const reason = refusal ?? (device && `${device} has no IPv6 address. Enable IPv6 and restart the container`);
       const wasAssumed = this.#inherited.delete(port);
       // If the kernel refused the write, the container keeps its earlier routes. Report those that are still approved.
       const kept = idsOf(wanted).filter((id) => !wasAssumed && this.#inForce.get(port)?.includes(id));

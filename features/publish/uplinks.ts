@@ -41,7 +41,7 @@ export class PublishedUplinks {
     const found = all.find(({ address }) => !isPrivate(address));
     return (
       found &&
-      `refuses clients from the internet that arrive on ${found.device} (${found.address}), because that interface has no default route (docs/guides/publish.md#several-uplinks)`
+      `denies internet clients that arrive on ${found.device} (${found.address}), because that interface has no default route (see docs/guides/publish.md#several-uplinks)`
     );
   }
 
@@ -60,7 +60,7 @@ export class PublishedUplinks {
     } catch (error) {
       this.#inForce = [];
       for (const { family, addresses } of usable)
-        this.#problems[family] = `does not answer at ${addresses[0]}: ${(error as Error).message}`;
+        this.#problems[family] = `is unreachable at ${addresses[0]}: ${(error as Error).message}`;
       throw error;
     }
   }
@@ -85,9 +85,9 @@ export class PublishedUplinks {
 function obstacleIn({ uplinks, captured }: SecondaryUplinks): string | undefined {
   const surplus = uplinks.slice(secondaryUplinksMax).map(({ addresses, device }) => `${addresses[0]} on ${device}`);
   if (surplus.length > 0)
-    return `does not answer at ${surplus.join(", ")}, because weave routes replies through at most ${secondaryUplinksMax} secondary uplinks. Move these addresses to another uplink`;
+    return `is unreachable at ${surplus.join(", ")}, because weave routes replies through at most ${secondaryUplinksMax} secondary uplinks. Move these addresses to another uplink`;
   // Skip private addresses, because clients from the internet may never use them.
   const [lost] = captured.filter(({ address }) => !isPrivate(address));
   if (lost === undefined) return undefined;
-  return `does not answer at ${lost.address}, because its replies would leave through ${lost.vpnDevice}. Add a routing rule that sends packets from that address to its own gateway (docs/guides/publish.md#several-uplinks)`;
+  return `is unreachable at ${lost.address}, because its replies would leave through ${lost.vpnDevice}. Add a routing rule that sends packets from that address to its own gateway (see docs/guides/publish.md#several-uplinks)`;
 }

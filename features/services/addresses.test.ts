@@ -80,7 +80,7 @@ test("a host that churns names displaces only its own retired services that no c
   const kept = ["retired", "held"].map((name) => addressOf(addresses, name));
   for (const round of [1, 2, 3]) {
     const refusals = addresses.update([...many(round), service(`new-${round}`)], round, isHeld);
-    expect([...refusals.values()]).toEqual([expect.stringContaining("has used up its 512 service addresses")]);
+    expect([...refusals.values()]).toEqual([expect.stringContaining("has used all 512 of its service addresses")]);
     expect(addressOf(addresses, `new-${round}`)).toBeDefined();
     expect(store.values.size).toBe(serviceAddressesPerHostMax + 1 + round);
   }

@@ -142,7 +142,7 @@ class Pool {
       hosts.find((candidate) => this.#of(candidate).size < serviceAddressesPerHostMax) ??
       hosts.find((candidate) => this.#evictOldestOf(candidate));
     if (host === undefined)
-      return `its host has used up its ${serviceAddressesPerHostMax} service addresses. Remove services there, and restart the containers here that have used them`;
+      return `its host has used all ${serviceAddressesPerHostMax} of its service addresses. Remove services on that host, then restart the containers on this host that used them`;
     // The block's first and last address stay free, because some programs refuse them.
     const size = cidrSize(this.#block.prefixLength) - 2;
     if (this.#taken.size >= size)

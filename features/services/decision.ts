@@ -39,21 +39,21 @@ const model: Model = {
         "no_gateway",
         host,
         `no service has the address ${to} on ${host.name}`,
-        "Connect by name, because a service may have another address on each host",
+        "Connect by name, because a service can have a different address on each host",
       );
     if (!mesh.interfacesOf(client).some(({ network }) => network === service.network))
       return denied(
         "no_gateway",
         host,
-        `the service ${service.name} is on the network ${networkName(mesh, service.network)}, and ${client.name} is not`,
+        `service ${service.name} is on network ${networkName(mesh, service.network)}, but ${client.name} is not`,
         `Attach ${client.name} to that network too`,
       );
     if (service.ready.length === 0)
       return denied(
         "no_gateway",
         host,
-        `the service ${service.name} has no ready replica`,
-        "Start a replica, or see in weave service ls why the present ones are not ready",
+        `service ${service.name} has no ready replica`,
+        "Start a replica, or run weave service ls to see why the existing replicas are not ready",
       );
     return service.ready.map((destination) => ({ by: "service", destination, port }));
   },
@@ -69,8 +69,8 @@ const model: Model = {
     const reason = denied(
       "no_gateway",
       host,
-      `${service.address} is the address of the service ${service.name}, but ${sender} does not translate it, so the packet leaves the mesh`,
-      `Connect by name from the network ${networkName(snapshot.get(meshState), service.network)}`,
+      `${service.address} is the address of service ${service.name}, but ${sender} does not translate it, so the packet leaves the mesh`,
+      `Connect by name from network ${networkName(snapshot.get(meshState), service.network)}`,
     );
     return { ...reason, verdict: "note" };
   },

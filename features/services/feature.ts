@@ -34,7 +34,7 @@ interface ServicesDeps extends FeatureContext, ServiceViewDeps {
   routedNetworks(): readonly Cidr[];
 }
 
-const remedy = "Choose another range with weave set --service-range CIDR";
+const remedy = "Choose a different range with weave set --service-range CIDR";
 /**
  * The interval of the liveness checks. A dead host can take 12.25 s from a check to become unreachable
  * (mesh/README.md#pings-and-roll-calls), and new connections must avoid it within 15 s.
@@ -89,7 +89,7 @@ export class Services implements Feature {
     this.#controllers = [
       this.#translation.flowMover,
       deps.controllers.add({
-        name: "the addresses of services",
+        name: "the service address assignments",
         warningKind: this.warningKind,
         inputs: { names: deps.index.revision, rangeProblem, expiries: this.#expiries },
         apply: (values) => this.#update(values.rangeProblem),
@@ -151,7 +151,7 @@ export class Services implements Feature {
     const ignored = Array.from(
       this.#ignoredHosts,
       ([host, ignoredIn]) =>
-        `${ignoredIn === "all" ? "service addresses" : "the addresses of services that only other hosts have labelled"} do not lead to the host ${this.#deps.host(host)?.name ?? host}, because its replicas have more than ${replicaAddressesMax} addresses. Remove containers or services there`,
+        `${ignoredIn === "all" ? "service addresses" : "the addresses of services that are labelled only on other hosts"} do not forward to host ${this.#deps.host(host)?.name ?? host}, because its replicas have more than ${replicaAddressesMax} addresses. Remove containers or services on that host`,
     );
     if (all.length === 0) return ignored;
     const refused = Map.groupBy(
@@ -160,7 +160,7 @@ export class Services implements Feature {
     );
     const withoutAddress = Array.from(refused, ([problem, [first, ...others]]) => {
       const more = others.length === 0 ? "" : ` and ${others.length} more`;
-      return `clients of the service ${first?.name}${more} get the replicas' own addresses, because ${problem}`;
+      return `clients of service ${first?.name}${more} receive the replicas' own addresses, because ${problem}`;
     });
     const routed = this.#deps
       .routedNetworks()
@@ -168,10 +168,7 @@ export class Services implements Feature {
     const overlaps = [
       ...this.#overlappingRoutes.map((route) => `this host's network ${route}`),
       ...routed.map((network) => `the route ${formatCidr(network)}`),
-    ].map(
-      (other) =>
-        `${this.#overlapText(other)}. Clients of services cannot reach the addresses that are in both. ${remedy}`,
-    );
+    ].map((other) => `${this.#overlapText(other)}. Service clients cannot reach the overlapping addresses. ${remedy}`);
     return [...ignored, ...withoutAddress, ...overlaps, ...this.#translation.warnings()];
   }
 
@@ -189,7 +186,7 @@ export class Services implements Feature {
     try {
       refusals = this.#addresses.update(declared, platform.unixMs(), ({ address }) => this.#clients.isHeld(address));
     } finally {
-      const problemOf = (key: string) => refusals?.get(key) ?? "this host cannot store the address. Free disk space";
+      const problemOf = (key: string) => refusals?.get(key) ?? "this host cannot store the address. Free up disk space";
       this.#publish(buildServiceTable(index, declared, this.#addresses.all, problemOf));
     }
   }
@@ -229,7 +226,7 @@ export class Services implements Feature {
   #rangeProblem(): string | undefined {
     const { range } = this.#deps.settings();
     return cidrsOverlap(this.block, range)
-      ? `${this.#overlapText(`the mesh's range ${formatCidr(range)}`)}. ${remedy}`
+      ? `${this.#overlapText(`the mesh range ${formatCidr(range)}`)}. ${remedy}`
       : undefined;
   }
 

@@ -87,7 +87,7 @@ export function statusLineOf(table: ServiceTable, zone: Pick<ServiceViewDeps, "d
 export const serviceMetrics: readonly Metric<ServiceTable>[] = [
   gauge(
     "services",
-    "Services of the whole mesh by health: ok, with unhealthy or unreachable replicas (degraded), or without a ready replica (down).",
+    "Services across the mesh by health: ok, degraded (some replicas are unhealthy or unreachable), or down (no replica is ready).",
     ["health"],
     ({ all }) =>
       (["ok", "degraded", "down"] as const).map((health) => [

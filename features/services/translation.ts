@@ -75,7 +75,7 @@ export class ServiceTranslation implements NamespaceOwner<Plan> {
     this.#deps = deps;
     this.#plansChanged = deps.containers.namespaces.declare(this);
     this.flowMover = deps.controllers.add({
-      name: "the flows to replicas that have left",
+      name: "the flows to removed replicas",
       warningKind: "names",
       inputs: { departures: this.#departures },
       apply: () => this.#moveFlows(),
@@ -267,7 +267,7 @@ export class ServiceTranslation implements NamespaceOwner<Plan> {
     const texts = [...this.#failures].flatMap(([port, reason]) => {
       const row = this.#deps.endpoints.get(port);
       return row?.inside
-        ? `service addresses do not work in the container ${row.name}, so DNS gives it the replicas' own addresses: ${reason}`
+        ? `service addresses do not work in container ${row.name}, so DNS returns the replicas' own addresses instead: ${reason}`
         : [];
     });
     return [...new Set(texts)];

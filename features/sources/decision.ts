@@ -45,7 +45,7 @@ function unowned(snapshot: Snapshot, { host, original: { source }, connection, e
   const entry = earlier.at(-1)?.entry;
   const isFloating = entry?.kind === "container" && entry.endpoint.floating?.includes(source);
   if (isFloating || snapshot.get(meshState).isOwner(sender, source) !== false) return undefined;
-  return denied("forged_source", host, `${source} does not belong to the host that sends from it`);
+  return denied("forged_source", host, `${source} does not belong to the sending host`);
 }
 
 /** The chain `sources` of the family `bridge`. */
@@ -54,17 +54,25 @@ function forContainer(snapshot: Snapshot, { host, original }: Hop): Stop | undef
   const mesh = snapshot.get(meshState);
   const facts = snapshot.facts(host.key, sourceFacts);
   const forged = (reason: string, remedy?: string) =>
-    denied("forged_source", host, `${host.name} refuses the source ${source} from the mesh, because ${reason}`, remedy);
+    denied(
+      "forged_source",
+      host,
+      `${host.name} drops packets from the mesh with source ${source}, because ${reason}`,
+      remedy,
+    );
   const isToMesh = isInMeshRange(mesh, destination);
-  if (isToMesh && facts && isInIntervals(facts.own, source)) return forged("it is one of its own addresses");
+  if (isToMesh && facts && isInIntervals(facts.own, source)) return forged("that is one of the host's own addresses");
   if (isInMeshRange(mesh, source) || prefixContains(linkLocalIpv6, source)) return undefined;
   if (facts === undefined) return missingFacts(host, "its other networks");
-  if (isInIntervals(facts.elsewhere, source)) return forged("it is in one of its own networks");
+  if (isInIntervals(facts.elsewhere, source)) return forged("that address is in one of the host's own networks");
   const isPublished = facts.published.some(
     (own) => own.address === destination && own.protocol === protocol && own.first <= port && port <= own.last,
   );
   if (!isToMesh || isPublished || !isInIntervals(facts.internet, source)) return undefined;
-  return forged("it is a public address", "Publish the port with weave publish add, or approve a route to the source");
+  return forged(
+    "that is a public address",
+    "Publish the port with weave publish add, or approve a route to the source",
+  );
 }
 
 /** The chain `for_host` of the family `inet`: a packet for the host's IP stack needs a return route by its bridge. */
@@ -76,7 +84,7 @@ function forHost(snapshot: Snapshot, { host, entry, exit, original: { source, de
   if (hasBridgeRoute(snapshot, host.key, network, source) !== false) return undefined;
   if (isInMeshRange(mesh, source)) {
     const name = networkName(mesh, network);
-    const sentence = `${host.name} has no address on the network ${name} from which it reaches ${source}`;
+    const sentence = `${host.name} has no address on network ${name} from which to reach ${source}`;
     return denied("not_exposed", host, sentence, `Run weave expose --network ${name} on ${host.name}`);
   }
   const facts = snapshot.facts(host.key, sourceFacts);

@@ -70,7 +70,8 @@ export class AcceptedRoutes {
    */
   add(network: Cidr): boolean {
     if (isDefaultRoute(network)) {
-      const text = "cannot accept default: only containers with the label weave.route=default use it. Name a network";
+      const text =
+        "cannot accept default: it is used only by containers with the label weave.route=default. Specify an address range";
       throw apiError("ROUTE_INVALID", text, { network: "default" });
     }
     if (this.#store.get(keyOf(network)) !== undefined) return false;

@@ -149,7 +149,7 @@ export class Announcements {
     if (!isApproved && isUsual(network))
       throw apiError(
         "ROUTE_REFUSED",
-        `${facts.network} needs no approval. Set services.offer=false in the cluster's chart`,
+        `${facts.network} does not require approval. Set services.offer=false in the cluster's Helm chart`,
         facts,
       );
     const wasApproved = hasRange(this.#grants.get({ id: cluster }), offer);
@@ -237,7 +237,7 @@ export class Announcements {
       this.own().routes.some(isTo(network)) || this.#approvals.hasRecord({ host: self, id: formatCidr(network) });
     const hasSimilar = this.own().routes.length > 0 || this.#isAnnounced(network);
     if (!isKnown && hasSimilar) {
-      const text = `this host does not announce ${destinationText(network)}. Run the command on the host that weave route ls shows`;
+      const text = `this host does not announce ${destinationText(network)}. Run weave route ls to find the host that does, and run this command there`;
       throw apiError("ROUTE_UNKNOWN", text, { network: destinationText(network) });
     }
     if (!this.own().routes.some(isTo(network))) return false;
@@ -302,7 +302,7 @@ export class Announcements {
       const value = changed(this.own());
       const surplus = value.routes[routesPerHostMax];
       if (surplus !== undefined) {
-        const text = `this host can announce at most ${routesPerHostMax} routes. Replace some with a larger network`;
+        const text = `this host can announce at most ${routesPerHostMax} routes. Combine some of them into a larger range`;
         throw apiError("ROUTE_REFUSED", text, { network: destinationText(surplus.network) });
       }
       return !this.#announced.has(key, value) && this.#announced.change(key, value);

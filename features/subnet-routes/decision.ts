@@ -88,13 +88,13 @@ const model: Model = {
           .routes.some(({ offer, network }) => offer?.cluster === host.cluster && cidrContains(network, ipv4)));
     const isNodePort = nodePorts.from <= port && port <= nodePorts.to && isAddressOf(snapshot, host.key, destination);
     if (!isService && !isNodePort) return undefined;
-    const sentence = `${destination} ${isService ? "is in the range of Services" : "may have a NodePort"} of the cluster ${host.cluster}, and only kube-proxy knows the pod behind it`;
+    const sentence = `${destination} ${isService ? "is in the Service range of" : "may have a NodePort in"} cluster ${host.cluster}, and only kube-proxy knows which pod is behind it`;
     return {
       verdict: "unknown",
       reason: "cluster_policies",
       host,
       sentence,
-      remedy: `Ask about the pod's own address. It sees a client outside the cluster as anonymous, so run on ${host.name}: weave policy explain ${anonymousClient} POD:PORT`,
+      remedy: `Use the pod's own address instead. Pods see clients outside the cluster as anonymous, so run this command on ${host.name}: weave policy explain ${anonymousClient} POD:PORT`,
     };
   },
 
@@ -135,7 +135,7 @@ const model: Model = {
       return denied(
         "local_only",
         host,
-        `${host.name} resets connections to port ${probePort}, where gateways are probed`,
+        `${host.name} resets connections to port ${probePort}, which is used to probe gateways`,
       );
     if (plan !== undefined && exit.kind !== "host" && isStranded(plan, hop)) return whyNoGateway(snapshot, hop);
     if (exit.kind !== "outside" || hop.earlier.length > 0 || hop.connection.from.kind === "outside") return undefined;
@@ -246,7 +246,7 @@ function fromAttachedNetwork(snapshot: Snapshot, { host, exit, packet: { destina
   return denied(
     "forged_source",
     host,
-    `${host.name} is attached to ${attached}, so it drops replies from there that come through the exit gateway`,
+    `${host.name} is directly connected to ${attached}, so it drops replies from that network that arrive through the exit gateway`,
     "Connect from a container without the label weave.route=default",
   );
 }
@@ -263,7 +263,7 @@ function divertedByHost(snapshot: Snapshot, hop: Hop): Denial | undefined {
   return denied(
     "no_gateway",
     host,
-    `the label weave.route of ${exit.endpoint.name} sends its replies to ${packet.source} along the announced routes`,
+    `the weave.route label on ${exit.endpoint.name} sends its replies to ${packet.source} over the announced routes`,
     "Remove that label, or run the container on another host",
   );
 }
@@ -285,7 +285,7 @@ function divertedByServer(snapshot: Snapshot, hop: Hop, client: string): Stop | 
     return denied(
       "no_route",
       host,
-      `the label weave.route of ${server.name} sends its replies to ${client} into the mesh`,
+      `the weave.route label on ${server.name} sends its replies to ${client} into the mesh`,
       "Publish the port with weave publish add on the gateway, or remove that label",
     );
   return denied(

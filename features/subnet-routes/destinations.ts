@@ -23,9 +23,10 @@ export function destinationText(network: Cidr): string {
 /** Returns why no host may announce a route to the network, or undefined if the network is valid. */
 export function whyNotRoutable(network: Cidr): string | undefined {
   if (isDefaultRoute(network)) return undefined;
-  if (network.prefixLength < prefixLengthMin) return `the network is larger than /${prefixLengthMin}. Use default`;
+  if (network.prefixLength < prefixLengthMin)
+    return `the range is larger than /${prefixLengthMin}. Use default instead`;
   const conflict = reservedIpv4.find((block) => destinationsOverlap(block, network));
-  return conflict && `it overlaps the reserved addresses ${formatCidr(conflict)}`;
+  return conflict && `it overlaps the reserved range ${formatCidr(conflict)}`;
 }
 
 /** The addresses to which routes lead. `default` covers the public addresses outside `ownNetworks`. */

@@ -54,11 +54,11 @@ export function limitWarnings(all: readonly Candidate[], self: PeerKey): readonl
   const warnings: string[] = [];
   if (unused.length > 0)
     warnings.push(
-      `the mesh has routes to more than ${networksMax} networks, so this host does not use ${abridged(unused, 3)}. Replace some routes with a larger network`,
+      `the mesh has routes to more than ${networksMax} networks, so this host is not using ${abridged(unused, 3)}. Combine some routes into a larger range`,
     );
   if (gateways.size > probedMax)
     warnings.push(
-      `${gateways.size} gateways share a route with another gateway, and this host probes only ${probedMax}, so some routes do not fail over. Remove standby gateways`,
+      `${gateways.size} gateways share a route with another gateway, but this host probes only ${probedMax}, so some routes will not fail over. Remove some standby gateways`,
     );
   return warnings;
 }

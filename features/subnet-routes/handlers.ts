@@ -126,7 +126,7 @@ export function unacceptedRoutesLine(parts: RoutesParts): string | undefined {
   const waiting = routesView(parts).routes.flatMap(({ network, unaccepted }) => (unaccepted === null ? [] : network));
   const [first] = waiting;
   if (first === undefined) return undefined;
-  return `this host's programs use ${abridged(waiting, routesNamedMax)} only if you agree: weave route accept ${first}`;
+  return `programs on this host will not use ${abridged(waiting, routesNamedMax)} without your consent. To accept, run: weave route accept ${first}`;
 }
 
 function setApproval(
@@ -142,9 +142,12 @@ function setApproval(
     .find((route) => route.host === host && isSameCidr(route.network, network))?.offer;
   const [named] = request.names ?? [];
   if (named !== undefined && request.use)
-    throw invalid("", `cannot add the name ${named.name} with --use. Add it to the approval of the route's gateway`);
+    throw invalid("", `cannot add the name ${named.name} with --use. Add it when you approve the route's gateway`);
   if (named !== undefined && (offer !== undefined || isDefaultRoute(network)))
-    throw invalid("", `cannot add the name ${named.name}: only a route to a LAN has names. Use weave dns add`);
+    throw invalid(
+      "",
+      `cannot add the name ${named.name}: only routes to a LAN can have names. Use weave dns add instead`,
+    );
   if (offer !== undefined && !request.use) return announcements.approveOffer(offer, range, isApproved);
   if (!isApproved) return announcements.revoke(host, network, request.use);
   if (request.use) return announcements.approveUse(host, network);
@@ -165,7 +168,7 @@ function checkedNames(
     const name = checkedName(given.name, domain).slice(0, -`.${domain}`.length);
     const address = parseIpv4(given.address);
     if (address === undefined || !cidrContains(network, address))
-      throw invalid("", `cannot name ${given.address}: it is not an address of ${formatCidr(network)}`);
+      throw invalid("", `cannot add a name for ${given.address}: the address is not in ${formatCidr(network)}`);
     byText.set(`${name} ${formatIpv4(address)}`, { name, address: formatIpv4(address) });
   }
   return [...byText].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, name]) => name);
@@ -176,7 +179,7 @@ function assertOffered(parts: RoutesParts, range: Cidr): void {
   const network = formatCidr(range);
   const refuse = (reason: string) => apiError("ROUTE_REFUSED", `cannot offer ${network}: ${reason}`, { network });
   if (isDefaultRoute(range)) throw refuse("it is not a valid Service range");
-  if (parts.clusterOf(parts.self) === undefined) throw refuse("no admin has admitted this host as a cluster's node");
+  if (parts.clusterOf(parts.self) === undefined) throw refuse("no admin has admitted this host as a cluster node");
   if (parts.ipam().mode === "routed") throw refuse("a routed mesh has no gateways. Set services.offer=false");
   assertPossible(parts, parseDestination(network), false);
 }
@@ -193,7 +196,7 @@ function whyNotNetwork(text: string): string {
   if (familyOf(text) === "IPv6") return "routes support only IPv4";
   const address = parseAddressWithPrefix(text);
   if (address !== undefined) return `the host bits are not zero. Use ${formatCidr(subnetOf(address))}`;
-  return "not a valid network. Use a form such as 192.168.5.0/24, 192.168.5.7/32 or default";
+  return "not a valid address range. Use a form such as 192.168.5.0/24, 192.168.5.7/32 or default";
 }
 
 /** @throws ROUTE_REFUSED */
@@ -204,10 +207,10 @@ function assertPossible(parts: RoutesParts, network: Cidr, twoWay: boolean): voi
       network: destinationText(network),
     });
   if (range !== undefined && !isDefaultRoute(network) && destinationsOverlap(network, range))
-    throw refuse(`it overlaps the mesh's range ${formatCidr(range)}. Announce smaller networks`);
+    throw refuse(`it overlaps the mesh range ${formatCidr(range)}. Announce smaller ranges`);
   if (mode === "routed" && !twoWay)
     throw refuse(
-      "a host of a routed mesh forwards only for its own containers, and does not masquerade. Use --two-way",
+      "in a routed mesh, a host forwards traffic only for its own containers and does not masquerade. Use --two-way",
     );
 }
 

@@ -123,7 +123,7 @@ export class MeshRoutes {
     this.#kernelChanges = deps.kernel.changes(({ host, rules }) => this.#isUsed !== false && (host || rules));
     const readUsers = (): Users => ({ containers: this.#containers(), pods: this.#pods() });
     this.#controller = deps.controllers.add({
-      name: "the routes of weave route",
+      name: "the subnet routes",
       warningKind: this.warningKind,
       enforces: ["routes", "names", "members"],
       inputs: {
@@ -173,7 +173,7 @@ export class MeshRoutes {
   }
 
   warnings(): readonly string[] {
-    const refusals = this.#refusal ? [`cannot apply the routes of weave route: ${this.#refusal.message}`] : [];
+    const refusals = this.#refusal ? [`cannot apply the subnet routes: ${this.#refusal.message}`] : [];
     return [...refusals, ...this.#offers.warnings, ...limitWarnings(this.#candidates(), this.#deps.self)];
   }
 
@@ -285,9 +285,9 @@ export class MeshRoutes {
       const network = formatCidr(route) as Prefix;
       const conflict = this.conflictOf(route, gateway.offer !== undefined);
       if (conflict !== undefined)
-        return [{ network, reason: `the host's own network ${formatCidr(conflict)} overlaps it` }];
+        return [{ network, reason: `it overlaps the host's own network ${formatCidr(conflict)}` }];
       const waiting = whyWaiting(route);
-      const remedy = `To agree, run weave route accept ${network}`;
+      const remedy = `To accept it, run weave route accept ${network}`;
       return waiting === undefined ? [] : [{ network, reason: unacceptedReasons[waiting], remedy }];
     });
     return { plan, networks: this.#own?.networks.map(formatCidr) ?? [], unused } as RouteFacts;

@@ -26,7 +26,7 @@ export class OfferReview {
     // A routed mesh has no gateways, and so no offers.
     const readRange = () => (deps.ipam().mode === "routed" ? undefined : deps.ipam().range);
     this.controller = deps.controllers.add({
-      name: "the reservations of Service ranges",
+      name: "the Service range reservations",
       warningKind: "networks",
       inputs: { range: derived({ owners }, readRange, isDeepStrictEqual), members, offers: announcements.revision },
       apply: ({ range }) => range && this.#review(range),
@@ -40,7 +40,7 @@ export class OfferReview {
       const node = (nodes[0] as HostRoute).host;
       const problem = offer && offerProblem(offer, host(node)?.id ?? node);
       return offer && problem
-        ? `the cluster ${offer.cluster} offers Services at ${formatCidr(offer.network)}, but ${problem}`
+        ? `cluster ${offer.cluster} offers Services at ${formatCidr(offer.network)}, but ${problem}`
         : [];
     });
     for (const reason of warnings)

@@ -81,7 +81,7 @@ export function evaluateOffers(
   const byDomain = ranked(accepted, (grant, { domain }) => grant.domain === domain);
   return evaluated.map((offer) => {
     const { cluster } = byDomain.find(({ domain }) => domain === offer.domain) ?? offer;
-    const reason = `names in ${offer.domain} belong to the cluster ${cluster}. Set the chart's services.domain, and let the cluster's DNS serve that domain`;
+    const reason = `names in ${offer.domain} belong to cluster ${cluster}. Set services.domain in the Helm chart, and configure the cluster's DNS to serve that domain`;
     return { ...offer, domainRefusal: cluster === offer.cluster ? undefined : reason };
   });
 }
@@ -132,9 +132,8 @@ function distinctRanges(offers: readonly Offer[]): readonly Offer[] {
 
 function refusalOf({ cluster, network }: Offer, accepted: readonly Offer[], routes: readonly Cidr[]) {
   const route = routes.find((destination) => destinationsOverlap(destination, network));
-  if (route !== undefined)
-    return `it overlaps the route to ${formatCidr(route)}. Remove that route, or make it smaller`;
+  if (route !== undefined) return `it overlaps the route to ${formatCidr(route)}. Remove that route or make it smaller`;
   const rival = accepted.find((offer) => offer.cluster !== cluster && destinationsOverlap(offer.network, network));
   if (rival === undefined) return undefined;
-  return `it overlaps the Services of the cluster ${rival.cluster} at ${formatCidr(rival.network)}. Only one of the two can offer its Services`;
+  return `it overlaps the Services of cluster ${rival.cluster} at ${formatCidr(rival.network)}. Only one of the two clusters can offer its Services`;
 }

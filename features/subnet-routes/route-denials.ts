@@ -97,7 +97,7 @@ export function forgedPublicSource(snapshot: Snapshot, { host, entry, original, 
   return denied(
     "confined",
     host,
-    `${sender.name} is confined, and may send from the public address ${source} only as its gateway or to a port that it publishes`,
+    `${sender.name} is confined, so it can send from public address ${source} only if it is the gateway for that address, or to a port that it publishes`,
     "See weave publish approve --help",
   );
 }
@@ -131,10 +131,10 @@ function useDenial(snapshot: Snapshot, confined: MeshHost, dropping: MeshHost, a
   return denied(
     "confined",
     dropping,
-    `${confined.name} is confined, and may not use the route to ${route}`,
+    `${confined.name} is confined and is not allowed to use the route to ${route}`,
     route === "default"
-      ? `To allow public addresses, run on an admin: weave route approve --use ${host} default`
-      : `To allow this address, run on an admin: weave route approve --use ${host} ${address}/32`,
+      ? `To allow public addresses, run this command on an admin host: weave route approve --use ${host} default`
+      : `To allow this address, run this command on an admin host: weave route approve --use ${host} ${address}/32`,
   );
 }
 
@@ -149,7 +149,7 @@ function whyUnusable(snapshot: Snapshot, host: MeshHost, route: HostRoute, addre
       "no_gateway",
       host,
       `the route to ${network} is not approved`,
-      `On an admin, run weave route approve ${argumentFor(mesh, hostOf(mesh, route.host))} ${network}`,
+      `On an admin host, run weave route approve ${argumentFor(mesh, hostOf(mesh, route.host))} ${network}`,
     );
   return isClosed(snapshot, host, address) ? useDenial(snapshot, host, host, address) : undefined;
 }
@@ -160,7 +160,7 @@ export function whyNoGateway(snapshot: Snapshot, { host, packet, original }: Tra
     return denied(
       "no_gateway",
       host,
-      `a container with the label weave.route reaches the published ports of ${host.name} only if ${host.name} is the route's gateway`,
+      `a container with the weave.route label can reach published ports on ${host.name} only if ${host.name} is the route's gateway`,
       "Connect to the published container directly",
     );
   const { destination } = packet;
@@ -174,11 +174,11 @@ export function whyNoGateway(snapshot: Snapshot, { host, packet, original }: Tra
     );
   const network = destinationText(route.network);
   const gateway = hostOf(snapshot.get(meshState), route.host);
-  const attached = `${gateway.name} is attached to the network of ${destination}, which its route default leaves out`;
+  const attached = `${gateway.name} is directly connected to the network that contains ${destination}, which its default route excludes`;
   return (
     whyUnusable(snapshot, host, route, destination) ??
     (route.host === host.key
-      ? denied("no_gateway", host, attached, "Announce that network too, with weave route add")
+      ? denied("no_gateway", host, attached, "Announce that network too with weave route add")
       : denied("no_gateway", host, `the route to ${network} has no gateway yet`, `Run weave status on ${gateway.name}`))
   );
 }
@@ -216,7 +216,7 @@ export function whyUnused(
     return denied(
       "no_route",
       host,
-      `${subject}, because only the network weave has routes`,
+      `${subject}, because only the weave network supports routes`,
       "Attach it to that network too",
     );
   const remedy = client.isPod

@@ -158,7 +158,7 @@ function tableWith(sets: Partial<RouteGuardSets>, chains: readonly ChainSpec[]):
 
 /** Writes a table that `bridgedGuard` or `routedSubnetGuard` has returned. @throws HOST_NFTABLES_REFUSED */
 export function setRouteGuard(kernel: Kernel, guard: TableSpec): Promise<void> {
-  return kernel.set("route guard", { protection: "the guard of weave route", tables: [guard] });
+  return kernel.set("route guard", { protection: "the subnet route guard", tables: [guard] });
 }
 
 export function hasRouteGuard(): Promise<boolean> {

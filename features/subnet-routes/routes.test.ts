@@ -153,7 +153,7 @@ test("only the gateway of default serves its own public addresses to the mesh", 
 test("routes that the election leaves out are a warning, and so are gateways that get no probes", () => {
   const routes = Array.from({ length: 1_025 }, (_, at) => candidate(1, `172.${16 + (at >> 8)}.${at & 255}.0/24`));
   expect(elect(routes, () => true).at(-1)?.network).toEqual(cidr("172.19.255.0/24"));
-  expect(limitWarnings(routes, keyOf(1))).toEqual([expect.stringContaining("does not use 172.20.0.0/24.")]);
+  expect(limitWarnings(routes, keyOf(1))).toEqual([expect.stringContaining("is not using 172.20.0.0/24.")]);
   expect(limitWarnings(routes.slice(1), keyOf(1))).toEqual([]);
   const gateways = Array.from({ length: 65 }, (_, host) => candidate(host, office));
   expect(limitWarnings(gateways, keyOf(99))).toEqual([expect.stringContaining("65 gateways")]);

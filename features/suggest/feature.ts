@@ -45,7 +45,7 @@ async function suggest(deps: Deps, namespace: string | undefined): Promise<Polic
   const known = new Set(ends.flatMap((end) => end.namespace ?? []));
   if (namespace !== undefined && !known.has(namespace)) {
     const others = known.size === 0 ? "" : `. Use one of ${abridged([...known].toSorted(), namespacesShown)}`;
-    const text = `no container of the namespace ${shown(namespace)} is running or was recorded${others}`;
+    const text = `no running or recorded container is in namespace ${shown(namespace)}${others}`;
     throw apiError("POLICY_NAMESPACE_UNKNOWN", text, { namespace });
   }
   return { hosts, ...suggestionOf({ ...recorded, namespace, inForce }) };
@@ -59,21 +59,23 @@ async function suggestAllowlists(
 ): Promise<AllowlistSuggestionView> {
   const record = (await deps.ownRecord()).hosts[0] as FlowRecordView;
   if (record.state === "off")
-    throw apiError("FLOWS_NOT_COUNTED", "this host records no connections. weave flows says why");
+    throw apiError("FLOWS_NOT_COUNTED", "this host is not recording connections. Run weave flows to see why");
   const flows = openedBy(container, record, deps.endpoints.all());
   const denying = flows.flatMap(({ missing = [] }) => missing);
   const lists = latestLists.of(container, denying);
   if (lists === undefined && flows.length === 0) {
-    const text = `no container with the name ${shown(container)} is running or was recorded on this host. weave flows --since 7d lists the recorded ones`;
+    const text = `there is no running or recorded container named ${shown(container)} on this host. Run weave flows --since 7d to list recorded containers`;
     throw apiError("CONTAINER_UNKNOWN", text, { container });
   }
   const mesh = suggestionFactsOf(deps, deps.policy.preview([]).objects.podRanges, confinedHostsOf(deps));
   const suggestion = allowlistSuggestionOf({ ...record, flows }, lists ?? [], mesh);
   const incomplete = record.incomplete.map((reason) => `entries may be missing, because ${reason}`);
   if (lists === undefined && denying.length > 0)
-    incomplete.push(`the router no longer knows the list of ${container}, so the list's unused entries are missing`);
+    incomplete.push(`the router no longer has the allowlist of ${container}, so its unused entries are missing`);
   if (suggestion.lists.some(({ entries }) => entries.length > entriesMax))
-    incomplete.push(`a list may have only ${entriesMax} entries. Replace some with wildcards, such as *.example.org`);
+    incomplete.push(
+      `an allowlist can have at most ${entriesMax} entries. Replace some with wildcards such as *.example.org`,
+    );
   return { ...suggestion, incomplete };
 }
 

@@ -55,7 +55,7 @@ export function peerOf({ subject, own, remote, workload, mesh }: PeerContext): D
   if (remote.address === null) {
     const ipBlock = visitorsBlock(own, familyOf(own.address ?? ""), ranges);
     return {
-      text: own.isInRange ? "visitors from the internet" : "visitors from outside the mesh",
+      text: own.isInRange ? "external clients on the internet" : "external clients outside the mesh",
       object: { ipBlock },
     };
   }

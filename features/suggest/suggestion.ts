@@ -99,7 +99,7 @@ function refuseUnreadable(subjects: readonly Workload[], { policies }: InForce):
     if (!subjects.some(({ namespace }) => (closure.namespace ?? namespace) === namespace)) continue;
     throw apiError(
       "HOSTS_OUTDATED",
-      `this host cannot read ${closure.name}, so a suggestion might allow what that denies. Upgrade weave on this host, or run the command on an upgraded admin`,
+      `this host cannot read ${closure.name}, so a suggestion might allow traffic that it denies. Upgrade weave on this host, or run this command on an upgraded admin host`,
     );
   }
 }

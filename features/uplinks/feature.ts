@@ -174,13 +174,14 @@ export class Uplinks implements Feature, Egress {
 
   warnings(): readonly string[] {
     const limits = this.#families.flatMap(({ found: { obstacle } }) =>
-      obstacle?.code === "too-many-routes" ? [`a second uplink cannot take over: ${obstacle.detail}`] : [],
+      obstacle?.code === "too-many-routes" ? [`cannot fail over to a second uplink: ${obstacle.detail}`] : [],
     );
     return [...deadUplinkTexts(this.view()), ...limits];
   }
 
   async metrics(): Promise<readonly Metric<void>[]> {
-    const help = "1 for the state of each uplink of a host that has several: in-use, standby, dead or unanswered.";
+    const help =
+      "1 for the current state of each uplink on a host with multiple uplinks: in-use, standby, dead or unanswered.";
     return [
       gauge("uplink_state", help, ["interface", "family", "state"], () => this.view().map((labels) => [1, labels])),
     ];

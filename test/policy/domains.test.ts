@@ -350,7 +350,7 @@ test("a changed label of a pod or of its namespace reaches the other policy doma
     await red.run(web);
     expect(await home.open(domains.red.web)).toBe(expected);
   }
-  expect(red.policy.warnings()).toEqual([expect.stringContaining("take shop/web for an unknown address")]);
+  expect(red.policy.warnings()).toEqual([expect.stringContaining("treat shop/web as an unknown address")]);
   await red.run(honest, [allowing({ ...ofHome, namespaceSelector })]);
   expect(await red.open(domains.home.web)).toBe("in,out");
   await home.policy.apply([{ apiVersion: "v1", kind: "Namespace", metadata: { name: "shop" } }]);
@@ -374,7 +374,7 @@ test("a node warns of a container that is not a pod, also in a mesh without poli
   for (const host of [home, red])
     await host.put(rowOf("cache", `10.${host === red ? 40 : 32}.0.9`, { labelled: honest }));
   expect(red.policy.warnings()).toEqual([
-    expect.stringMatching(/^cache runs on a node .* no DNS name, .* unknown address/),
+    expect.stringMatching(/^cache is running on a node .* no DNS name, .* unknown address/),
   ]);
   expect(home.policy.warnings()).toEqual([]);
 });
@@ -484,14 +484,16 @@ test("each policy domain's policies protect only its own, and a verdict says whi
   expect(home.decision("shop/web", "shop/db@red")).toMatchObject({
     verdict: "unknown",
     reason: "cluster_policies",
-    sentence: expect.stringContaining("the cluster red"),
+    sentence: expect.stringContaining("cluster red"),
     policies: [],
   });
   const manifest = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", ...closed };
   expect((await red.policy.apply([manifest])).applied).toMatchObject([{ selected: 2 }]);
-  await expect(red.policy.apply([manifest, { ...manifest, spec: { ingress: [] } }])).rejects.toThrow("is given twice");
+  await expect(red.policy.apply([manifest, { ...manifest, spec: { ingress: [] } }])).rejects.toThrow(
+    "is defined twice",
+  );
   const ofPods = { ...manifest, spec: ofRed };
-  await expect(home.policy.apply([ofPods])).rejects.toThrow("these policies protect no pods");
+  await expect(home.policy.apply([ofPods])).rejects.toThrow("mesh policies do not apply to pods");
   expect(await red.open(domains.blue.web)).toBe("in,out");
   expect(await red.policy.status()).toMatchObject({
     policies: [],

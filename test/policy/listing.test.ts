@@ -50,7 +50,7 @@ test("ls counts the containers of other hosts, and points out a misspelt selecto
   const text = policiesText({ ...status, offlineHosts: ["h3"] });
   expect(text).toMatch(/^shop\/db +egress, ingress +2 to 3 \(1 offline\) +0 +0$/m);
   expect(text).toContain("! shop/db: 1 container with hidden label values");
-  expect(text).toContain("! shop/db ingress 1: no container matches teir=web in the namespace shop");
+  expect(text).toContain("! shop/db ingress 1: no container matches teir=web in namespace shop");
   expect(text).toContain("as last announced: h3");
 });
 
@@ -58,13 +58,13 @@ test("show prints the rules with their containers", () => {
   expect(status.policies.map((policy) => policyText(policy))).toEqual([
     `  Policy: shop/db
 Isolates: egress and ingress
- Selects: tier=db in the namespace shop
+ Selects: tier=db in namespace shop
             shop/db1 on h2
             shop/db2 on h3 (offline)
             ! 1 container with hidden label values (weave.share-labels) may match
 
 ingress 1: allow (0 connections on this host)
-    from: teir=web in the namespace shop
+    from: teir=web in namespace shop
             ! no container matches
           10.0.0.0/8 except 10.1.2.3/32
    ports: TCP 5432, UDP 8000-8100

@@ -416,7 +416,7 @@ describe("a plan", () => {
         policies: [{ metadata: { namespace: "shop", name: "shut" }, spec: { podSelector: { matchLabels } } }],
       });
     expect(effectsOn(flows, inForce({}), closing({ tier: "db" }))).toMatchObject([
-      { kind: "unknown", view: { sentence: expect.stringContaining("cache hides") } },
+      { kind: "unknown", view: { sentence: expect.stringContaining("cache does not share") } },
     ]);
     expect(effectsOn(flows, inForce({}), closing({ app: "db", tier: "db" }))).toEqual([]);
   });

@@ -63,7 +63,7 @@ const policy = (namespace: string, name: string, counts: readonly (number | null
   name,
   directions: ["egress", "ingress"],
   pods: ["shop/db-0"],
-  subjects: { selector: "app=db in the namespace shop", count: 1, offline: 0, hidden: 0 },
+  subjects: { selector: "app=db in namespace shop", count: 1, offline: 0, hidden: 0 },
   rules: counts.map((connections, at) => ({
     rule: `ingress ${at + 1}`,
     selections: [],

@@ -48,7 +48,7 @@ export function effectHandlers(deps: HandlerDeps): EffectHandlers {
     ...interfaceHandlers(deps),
     refresh: deps.refresh,
     checkCaller(_, signal) {
-      if (signal?.aborted) throw apiError("API_TIMEOUT", "the caller went away");
+      if (signal?.aborted) throw apiError("API_TIMEOUT", "the client disconnected");
     },
     log: ([event]) => deps.event(event),
   };

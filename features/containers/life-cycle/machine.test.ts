@@ -84,7 +84,7 @@ test.each(["describe", "checkLease", "admit", "enforce", "publish", "configure",
 
 test("a running container whose interface is not found stays closed, because it would lack its routes", async () => {
   const { lifeCycle, table } = hostWith({ ...first, ...inSandbox("key"), phase: "plugged", inside: undefined });
-  await expect(lifeCycle.run({ ...reportFirst, netns: "/proc/7/ns/net" })).rejects.toThrow("does not find");
+  await expect(lifeCycle.run({ ...reportFirst, netns: "/proc/7/ns/net" })).rejects.toThrow("cannot find");
   expect(table.all().map(isClosed)).toEqual([true]);
 });
 

@@ -149,7 +149,7 @@ export function* report(rows: Rows, { ports, container, netns, changes }: Report
     // Fail if a running container's interface was not found. The container's routes cannot be set then, and its port
     // must not open without them.
     if (netns !== undefined && observed.some(({ inside }) => inside === undefined))
-      throw apiError("CONTAINER_UNKNOWN", "the router does not find the container's interface. Restart the container");
+      throw apiError("CONTAINER_UNKNOWN", "the router cannot find the container's interface. Restart the container");
     if (container !== undefined && observed.length > 0) yield* applyLabels(rows, present(), container, changes);
   } finally {
     yield* effect("commit", withSiblings(rows, present()));
@@ -252,7 +252,7 @@ export function* takeMac(rows: Rows, { owner, mac }: TakeMac): Steps {
   if (before.mac === mac) return;
   const holder = rows.all().find((row) => row.mac === mac && row.network === before.network)?.containerId;
   if (holder !== undefined) {
-    const text = `${container} and ${holder} have the same MAC ${mac}: give one of them another`;
+    const text = `${container} and ${holder} have the same MAC address ${mac}; change one of them`;
     throw apiError("MAC_TAKEN", text, { container, mac });
   }
   const row = { ...before, mac };

@@ -55,6 +55,6 @@ function parseTime(query: URLSearchParams, name: string): number | undefined {
   const text = query.get(name);
   if (!text) return undefined;
   if (!/^\d{1,12}(\.\d{1,9})?$/.test(text))
-    throw new HttpRefusal(400, `invalid time '${name}=${text}': use seconds since 1970`);
+    throw new HttpRefusal(400, `invalid time '${name}=${text}': use a Unix timestamp in seconds`);
   return Number(text) * 1_000;
 }

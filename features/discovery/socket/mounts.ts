@@ -23,12 +23,12 @@ export function mountWarnings(
     (mounts ?? []).flatMap(({ Source, RW }) => {
       const source = (Source ?? "").replace(/^\/var\/run\//, "/run/").replace(/\/$/, "");
       if (source !== root && !source.startsWith(`${root}/`)) return [];
-      const subject = `the container ${name} mounts ${source}`;
+      const subject = `container ${name} mounts ${source}`;
       const [network, file] = source.slice(root.length + 1).split("/");
       const warnings: string[] = [];
       if (network && !served.has(network))
         warnings.push(
-          `${subject}, but this host does not serve ${network}. Run weave discovery add ${network}, or correct the mount. weave discovery ls lists the served networks`,
+          `${subject}, but this host does not serve discovery for ${network}. Run weave discovery add ${network}, or correct the mount. To list the served networks, run weave discovery ls`,
         );
       if (file === socketName)
         warnings.push(

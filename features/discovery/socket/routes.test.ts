@@ -114,11 +114,11 @@ test("a container's network can be looked up by the id and the name in its inspe
 test.each([
   ["POST", "/v1.41/containers/create", /^403 .*read-only.*POST \/containers\/create/],
   ["DELETE", "/containers/web", /^403 .*read-only/],
-  ["GET", "/containers/web/logs", /^404 .*has no \/containers\/web\/logs; it serves \/_ping/],
+  ["GET", "/containers/web/logs", /^404 .*does not serve \/containers\/web\/logs; it serves \/_ping/],
   ["GET", "/networks/bridge", /^404 network bridge not found/],
   ["GET", "/containers/%ff/json", /^400 invalid percent-encoding/],
   ["GET", "/containers/json?limit=many", /^400 invalid limit 'many'/],
-  ["GET", "/containers/json?before=web", /^400 .*parameter before/],
+  ["GET", "/containers/json?before=web", /^400 .*before parameter/],
   ["GET", `/containers/json?${withFilters({ volume: ["data"] })}`, /^400 invalid filter 'volume': use anc/],
   ["GET", `/containers/json?${withFilters({ toString: ["x"] })}`, /^400 invalid filter 'toString'/],
   ["GET", `/containers/json?${withFilters({ status: ["up"] })}`, /^400 invalid filter 'status=up'/],

@@ -37,7 +37,7 @@ export function route(catalog: Catalog, method: string, target: string, unixMs: 
   if (container !== undefined) return { json: containerInspection(catalog, findContainer(catalog, decode(container))) };
   const [, network] = /^\/networks\/([^/]+)$/.exec(path) ?? [];
   if (network === undefined)
-    throw new HttpRefusal(404, `weave's discovery socket has no ${path}; it serves ${supported}`);
+    throw new HttpRefusal(404, `weave's discovery socket does not serve ${path}; it serves ${supported}`);
   if (namesNetwork(catalog, decode(network))) return { json: networkDocument(catalog) };
   throw new HttpRefusal(404, `network ${decode(network)} not found: this socket serves only ${catalog.networkName}`);
 }
@@ -45,7 +45,7 @@ export function route(catalog: Catalog, method: string, target: string, unixMs: 
 /** Returns the containers that the query selects, the newest first. */
 function listContainers(catalog: Catalog, query: URLSearchParams): readonly Entry[] {
   for (const name of ["since", "before"])
-    if (query.get(name)) throw new HttpRefusal(400, `weave's discovery socket does not support the parameter ${name}`);
+    if (query.get(name)) throw new HttpRefusal(400, `weave's discovery socket does not support the ${name} parameter`);
   const filters = parseFilters(query.get("filters") ?? "");
   const count = Number(query.get("limit"));
   if (!Number.isInteger(count)) throw new HttpRefusal(400, `invalid limit '${query.get("limit")}': use an integer`);
@@ -69,7 +69,7 @@ function findContainer(catalog: Catalog, text: string): Entry {
     throw new HttpRefusal(400, `${text} matches several containers: ${names}`);
   }
   if (found[0] !== undefined) return found[0];
-  const rule = `those on the network ${catalog.networkName} that have the label weave.share-labels=true`;
+  const rule = `containers on network ${catalog.networkName} that have the label weave.share-labels=true`;
   throw new HttpRefusal(404, `No such container: ${text}. Weave lists only ${rule}`);
 }
 

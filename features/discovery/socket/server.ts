@@ -142,7 +142,7 @@ export class DockerApiServer {
 
   #stream(connection: Socket, response: ServerResponse, cursor: EventCursor): void {
     if (this.#streams.size >= streamsMax)
-      throw new HttpRefusal(429, `this socket already has ${streamsMax} event streams, which is the limit`);
+      throw new HttpRefusal(429, `this socket has reached its limit of ${streamsMax} event streams`);
     const sendNext = () => {
       if (response.writableEnded || response.destroyed) return;
       // A client that has missed events is disconnected, so that it lists the containers again.

@@ -53,7 +53,7 @@ export class SocketFile {
     mkdirSync(this.#paths.discoveryBindings, { recursive: true, mode: 0o700 });
     rmSync(this.#boundPath, { force: true });
     const descriptor = loadAddon().listenAtPath(this.#boundPath);
-    if (descriptor < 0) throw new Error(`cannot listen at ${this.#boundPath}: ${describeErrno(-descriptor).text}`);
+    if (descriptor < 0) throw new Error(`cannot listen on ${this.#boundPath}: ${describeErrno(-descriptor).text}`);
     return descriptor;
   }
 

@@ -130,7 +130,7 @@ test("a client that hoards connections and event streams does not keep others fr
   const { serve, get, send } = setUp();
   serve([listed("home", "web")]);
   for (let count = 0; count < streamsMax; count++) await once(await send(request("/events")), "data");
-  expect(await get("/events")).toContain("already has 64 event streams");
+  expect(await get("/events")).toContain("has reached its limit of 64 event streams");
   const oldest = closed(await send(""));
   for (let count = 0; count < connectionsMax; count++) await send("");
   await oldest;

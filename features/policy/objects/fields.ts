@@ -19,16 +19,13 @@ const matchLabelsMax = 1_000;
 
 export const NamespaceName = textThat(isNamespace, "up to 63 lowercase letters, digits and hyphens, such as shop");
 export const ObjectName = textThat(isSubdomain, "up to 253 lowercase letters, digits, hyphens and dots, such as db.v1");
-export const IpBlockSchema = parsed(parseBlock, "a block of addresses, such as 10.0.0.0/8");
+export const IpBlockSchema = parsed(parseBlock, "an address range, such as 10.0.0.0/8");
 export const PortNumber = wholeNumber(1, portMax);
 /** A port name is an IANA service name (RFC 6335). It must contain a letter, so "80" is not a valid name. */
-export const PortName = textThat(
-  (text) => /^(?=.{1,15}$)(?=.*[a-z])[a-z0-9]+(-[a-z0-9]+)*$/.test(text),
-  "a port's name",
-);
+export const PortName = textThat((text) => /^(?=.{1,15}$)(?=.*[a-z])[a-z0-9]+(-[a-z0-9]+)*$/.test(text), "a port name");
 
-const LabelKey = textThat(isLabelKey, "a label's key, such as app or example.com/app");
-const LabelValue = textThat(isLabelValue, "a label's value: up to 63 letters, digits, hyphens, dots and underscores");
+const LabelKey = textThat(isLabelKey, "a label key, such as app or example.com/app");
+const LabelValue = textThat(isLabelValue, "a label value of up to 63 letters, digits, hyphens, dots and underscores");
 
 /**
  * An object's labels. Their number is unlimited, as in Kubernetes. With a limit, the owner of a pod or a namespace
@@ -44,7 +41,7 @@ const Expression = v.pipe(
   }),
   v.check(
     ({ operator, values }) => values.length > 0 === (operator === "In" || operator === "NotIn"),
-    ({ input }) => `${input.operator} ${input.values.length > 0 ? "takes no values" : "needs at least one value"}`,
+    ({ input }) => `${input.operator} ${input.values.length > 0 ? "takes no values" : "requires at least one value"}`,
   ),
 );
 
@@ -53,6 +50,9 @@ export const LabelSelectorSchema = v.pipe(
     matchLabels: v.optional(LabelMap, {}),
     matchExpressions: optionalListOf<LabelExpression>(Expression),
   }),
-  v.check(({ matchLabels }) => Object.keys(matchLabels).length <= matchLabelsMax, `has over ${matchLabelsMax} labels`),
+  v.check(
+    ({ matchLabels }) => Object.keys(matchLabels).length <= matchLabelsMax,
+    `has more than ${matchLabelsMax} labels`,
+  ),
   v.transform((given) => selectorOf(given)),
 );

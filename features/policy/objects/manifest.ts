@@ -21,10 +21,10 @@ export type Manifest =
 
 /** Both versions of ClusterNetworkPolicy have the same fields. */
 const types = [
-  "NetworkPolicy of networking.k8s.io/v1",
-  "ClusterNetworkPolicy of policy.networking.k8s.io/v1alpha2",
-  "ClusterNetworkPolicy of policy.networking.k8s.io/v1beta1",
-  "Namespace of v1",
+  "NetworkPolicy (networking.k8s.io/v1)",
+  "ClusterNetworkPolicy (policy.networking.k8s.io/v1alpha2)",
+  "ClusterNetworkPolicy (policy.networking.k8s.io/v1beta1)",
+  "Namespace (v1)",
 ];
 
 /** The fields of Kubernetes' ObjectMeta on which no policy depends. */
@@ -55,8 +55,10 @@ export function readManifest(value: unknown): Manifest {
   // Check the kind before the fields, because other kinds have other fields.
   const written = read(anyObject, value);
   const { apiVersion, kind } = written;
-  const type = [kind, apiVersion].map((part) => (typeof part === "string" ? printable(part, 253) : "?")).join(" of ");
-  if (!types.includes(type)) throw fieldError("kind", `cannot apply ${type}, only ${types.join(", ")}`);
+  const textOf = (part: unknown) => (typeof part === "string" ? printable(part, 253) : "?");
+  const type = `${textOf(kind)} (${textOf(apiVersion)})`;
+  if (!types.includes(type))
+    throw fieldError("kind", `cannot apply ${type}; the supported kinds are ${types.join(", ")}`);
   const { metadata, spec } = read(Envelope, value);
   const { name, namespace, labels } = metadata;
   // Also keep the metadata as it was written, because `Envelope` has replaced null values with defaults.
@@ -77,7 +79,7 @@ export function readManifest(value: unknown): Manifest {
     if (writtenMetadata["namespace"] !== undefined)
       throw fieldError(
         "metadata.namespace",
-        "has no effect in a ClusterNetworkPolicy. Remove it, and select namespaces in spec.subject",
+        "has no effect in a ClusterNetworkPolicy. Remove it and select namespaces in spec.subject",
       );
     return { kind, policy };
   }
@@ -95,5 +97,5 @@ function refuseNamedPorts({ ingress = [] }: Policy): void {
   const ports = ingress.flatMap((rule) => rule.ports ?? []).map(({ port }) => port);
   const name = ports.find((port) => typeof port === "string");
   if (name === undefined) return;
-  throw fieldError("spec.ingress", `only the ports of pods have names. Give the number of the port ${name}`);
+  throw fieldError("spec.ingress", `only pods have named ports. Replace ${name} with a port number`);
 }

@@ -17,11 +17,11 @@ const everyAddress = (["0.0.0.0/0", "::/0"] as Prefix[]).map((prefix) => blockPe
 
 /** For each key, the advice on how to state explicitly what Kubernetes would assume if the key had no value. */
 const remedies = new Map([
-  ...["ingress", "egress"].map((key) => [key, "write [] for no rules"] as const),
-  ...["from", "to"].map((key) => [key, "remove the key to mean every address"] as const),
-  ...["port", "ports", "protocols"].map((key) => [key, "remove the key to mean every port"] as const),
+  ...["ingress", "egress"].map((key) => [key, "use [] for no rules"] as const),
+  ...["from", "to"].map((key) => [key, "remove the key to match every address"] as const),
+  ...["port", "ports", "protocols"].map((key) => [key, "remove the key to match every port"] as const),
   ...["podSelector", "namespaceSelector", "namespaces", "matchLabels"].map(
-    (key) => [key, "write {} to select all"] as const,
+    (key) => [key, "use {} to select everything"] as const,
   ),
 ]);
 
@@ -50,7 +50,7 @@ function* valuesIn(
 export function refuseMissingValues(given: unknown, where: string): void {
   for (const { path, key, value } of valuesIn(given, where)) {
     if (value !== null) continue;
-    throw fieldError(path, `has no value. Give it one, or ${remedies.get(key) ?? "remove the key"}`);
+    throw fieldError(path, `has no value. Set a value, or ${remedies.get(key) ?? "remove the key"}`);
   }
 }
 
@@ -103,7 +103,10 @@ function refuseUnreachableRules(policy: Policy): void {
       const earlier = rules.slice(0, at).findIndex((earlierRule) => covers(earlierRule, rule));
       if (earlier === -1) continue;
       const reason = `has no effect, because ${direction}[${earlier}] comes first and matches the same connections`;
-      throw fieldError(`spec.${direction}[${at}]`, `${reason}. Put the narrower rule first, or remove one`);
+      throw fieldError(
+        `spec.${direction}[${at}]`,
+        `${reason}. Put the more specific rule first, or remove one of them`,
+      );
     }
   }
 }
@@ -149,7 +152,7 @@ function contradictionIn({ requirements }: PolicySelector): string | undefined {
       having("In").every(({ values }) => values.has(value)) && !having("NotIn").some(({ values }) => values.has(value));
     const isRequired = first !== undefined || having("Exists").length > 0;
     if ((isRequired && having("DoesNotExist").length > 0) || (first && ![...first.values].some(isPossible)))
-      return `selects nothing, because all its conditions must hold, and those for ${shown(key)} exclude each other. For alternatives, list several values in one In`;
+      return `selects nothing, because all its conditions must match and the conditions on ${shown(key)} are mutually exclusive. To match any of several values, list them in a single In expression`;
   }
   return undefined;
 }
@@ -159,22 +162,22 @@ function mistakeAboutPods({ requirements }: PolicySelector, path: string): strin
     ({ key, operator }) => key === clusterLabel && ["In", "Exists"].includes(operator),
   );
   if (isForPods && /^spec\.(podSelector|subject)/.test(path))
-    return `selects nothing, because only pods have the label ${clusterLabel}, and these policies protect no pods. Apply the policy in that cluster with kubectl`;
+    return `selects nothing, because only pods have the ${clusterLabel} label and mesh policies do not apply to pods. Apply the policy in that cluster with kubectl`;
   // Finds weave's own settings among the keys, but not in a selector for Kubernetes pods, whose labels weave does not own.
   const isSetting = (key: string) => isWeaveLabel(key) && !isOwnerLabel(key);
   const setting = isForPods ? undefined : requirements.find(({ key }) => isSetting(key))?.key;
   if (setting === undefined) return undefined;
   const remedy =
     setting === "weave.namespace"
-      ? "Select namespaces by their label kubernetes.io/metadata.name"
-      : "Select another label";
-  return `policies do not see the label ${setting}, which is a setting of the container. ${remedy}`;
+      ? "Select namespaces by their kubernetes.io/metadata.name label"
+      : "Select a different label";
+  return `policies cannot select the ${setting} label, because it configures the container. ${remedy}`;
 }
 
 function mistakeAboutNamespaces(selector: PolicySelector, path: string, spec: Fields): string | undefined {
   const key = selector.requirements.find((requirement) => isOwnerLabel(requirement.key))?.key;
   if (key === undefined || deniesWholeHosts(selector, path, spec)) return undefined;
-  return `no namespace has the label ${key}. Move it into a podSelector`;
+  return `namespaces do not have the ${key} label. Move it to a podSelector`;
 }
 
 /**

@@ -39,7 +39,7 @@ function oneFieldOf<Entries extends v.ObjectEntries>(entries: Entries) {
 const someOf = <Item>(item: Schema<Item>) =>
   v.pipe(
     optionalListOf(item, itemsMax),
-    v.check((items) => items.length > 0, "needs at least one item"),
+    v.check((items) => items.length > 0, "must have at least one item"),
   );
 const mapped = <From, To>(schema: Schema<From>, map: (value: From) => To): Schema<To> =>
   v.pipe(schema, v.transform(map));
@@ -94,11 +94,11 @@ const Rules = {
     v.check(
       (rule) =>
         rule.to.every(({ kind }) => kind === "pods") || !rule.protocols?.some(({ port }) => typeof port === "string"),
-      "nodes, networks and domain names have no named ports",
+      "named ports cannot be used with nodes, networks or domain names",
     ),
     v.check(
       (rule) => rule.action === "Accept" || rule.to.every(({ kind }) => kind !== "names"),
-      "only an Accept rule can have domainNames. Accept the permitted names, and deny the networks 0.0.0.0/0 and ::/0 in a later rule",
+      "only an Accept rule can have domainNames. Accept the names that you want to allow, and deny the networks 0.0.0.0/0 and ::/0 in a later rule",
     ),
   ),
 };
@@ -168,7 +168,7 @@ export function readClusterPolicy(
       const place = { id: `${id} ${direction} ${at + 1}`, tier };
       const rule = isUnderstood && values && readOr(tolerate, Rules[direction], value, `spec.${direction}[${at}]`);
       if (rule && network === undefined && "to" in rule && rule.to.some(({ kind }) => kind === "nodes"))
-        tolerate(fieldError("spec.egress", "there are no nodes without Kubernetes. Use networks"));
+        tolerate(fieldError("spec.egress", "nodes can be selected only in Kubernetes. Use networks instead"));
       else if (
         rule &&
         network !== undefined &&
@@ -179,7 +179,7 @@ export function readClusterPolicy(
         tolerate(
           fieldError(
             "spec.egress",
-            "domain names are not supported in a cluster, because pods do not ask weave's DNS server. Use networks",
+            "domain names are not supported in a cluster, because pods do not use weave's DNS server. Use networks instead",
           ),
         );
       else if (rule)

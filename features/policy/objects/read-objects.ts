@@ -39,7 +39,7 @@ const NamedPorts = v.pipe(
   optionalListOf(onlyFieldsOf({ name: Text, protocol: oneOf(...protocols), port: PortNumber }), namedPortsMax),
   v.check(
     (ports) => [...Map.groupBy(ports, ({ name }) => name).values()].every(({ length }) => length <= portsOfOneNameMax),
-    `has over ${portsOfOneNameMax} ports with the same name`,
+    `has more than ${portsOfOneNameMax} ports with the same name`,
   ),
 );
 

@@ -33,11 +33,8 @@ test.each([
   ["podSelector: { matchLabels: [] }", "spec.podSelector.matchLabels: must be an object, not a list"],
   ["podSelector: { matchLabel: {} }", 'spec.podSelector: unknown field "matchLabel"'],
   ["podSelector: { matchLabels: { app: 7 } }", /^spec\.podSelector\.matchLabels\["app"\]: must be .*, not 7$/],
-  [
-    'podSelector: { matchLabels: { "a/b/c": x } }',
-    /^spec\.podSelector\.matchLabels: must be a label's key.*"a\/b\/c"$/,
-  ],
-  ["podSelector: { matchExpressions: [{ key: app, operator: In }] }", /\[0\]: In needs at least one value$/],
+  ['podSelector: { matchLabels: { "a/b/c": x } }', /^spec\.podSelector\.matchLabels: must be a label key.*"a\/b\/c"$/],
+  ["podSelector: { matchExpressions: [{ key: app, operator: In }] }", /\[0\]: In requires at least one value$/],
   ["podSelector: { matchExpressions: [{ key: app, operator: Exists, values: [a] }] }", /Exists takes no values$/],
   [
     "podSelector: { matchExpressions: [{ key: app, operator: Equals }] }",
@@ -51,32 +48,29 @@ test.each([
   ["egress: [{ from: [{ podSelector: {} }] }]", 'spec.egress[0]: unknown field "from"'],
   ["ingress: [{ from: [{}] }]", /^spec\.ingress\[0\]\.from\[0\]: must have either ipBlock/],
   ["ingress: [{ from: [{ ipBlock: { cidr: 10.0.0.0/8 }, podSelector: {} }] }]", /from\[0\]: must have either ipBlock/],
-  ["ingress: [{ from: [{ ipBlock: { except: [] } }] }]", /ipBlock\.cidr: must be a block of addresses.* not absent$/],
-  ["ingress: [{ from: [{ ipBlock: { cidr: 10.0.0.1 } }] }]", /ipBlock\.cidr: must be a block of addresses/],
+  ["ingress: [{ from: [{ ipBlock: { except: [] } }] }]", /ipBlock\.cidr: must be an address range.* not absent$/],
+  ["ingress: [{ from: [{ ipBlock: { cidr: 10.0.0.1 } }] }]", /ipBlock\.cidr: must be an address range/],
   [
     "ingress: [{ from: [{ ipBlock: { cidr: 10.0.0.0/8, except: [0.0.0.0/0] } }] }]",
-    /ipBlock: except must have smaller/,
+    /ipBlock: except must contain only smaller/,
   ],
   [
     "ingress: [{ from: [{ ipBlock: { cidr: 10.0.0.0/8, except: [10.0.0.0/8] } }] }]",
-    /ipBlock: except must have smaller/,
+    /ipBlock: except must contain only smaller/,
   ],
   [
     "ingress: [{ from: [{ ipBlock: { cidr: 10.0.0.0/8, except: [fd00::/16] } }] }]",
-    /ipBlock: except must have smaller/,
+    /ipBlock: except must contain only smaller/,
   ],
   ["ingress: [{ ports: [{ protocol: tcp }] }]", /ports\[0\]\.protocol: must be one of TCP, UDP, SCTP, not "tcp"$/],
-  ["ingress: [{ ports: [{ endPort: 90 }] }]", "spec.ingress[0].ports[0]: endPort needs a number in port"],
-  ["ingress: [{ ports: [{ port: http, endPort: 90 }] }]", /endPort needs a number/],
+  ["ingress: [{ ports: [{ endPort: 90 }] }]", "spec.ingress[0].ports[0]: endPort requires a numeric port"],
+  ["ingress: [{ ports: [{ port: http, endPort: 90 }] }]", /endPort requires a numeric port/],
   [
     "ingress: [{ ports: [{ port: 90, endPort: 89 }] }]",
-    /endPort needs a number in port, and must not be less than that number$/,
+    /endPort requires a numeric port and must not be less than it$/,
   ],
-  [
-    'ingress: [{ ports: [{ port: "22" }] }]',
-    /port: must be a whole number from 1 to 65535, or a port's name, not "22"$/,
-  ],
-  ["ingress: [{}, { ports: [{ port: 80 }, { port: http }] }]", /Give the number of the port http$/],
+  ['ingress: [{ ports: [{ port: "22" }] }]', /port: must be a whole number from 1 to 65535, or a port name, not "22"$/],
+  ["ingress: [{}, { ports: [{ port: 80 }, { port: http }] }]", /Replace http with a port number$/],
   ["ingress: [{ ports: [{ port: 0 }] }]", /port: must be a whole number from 1/],
 ])("%s is refused", (spec, reason) => {
   expect(() => readManifest(manifest(parse(spec)))).toThrow(reason);
@@ -85,10 +79,10 @@ test.each([
 test.each([
   [
     { ...manifest({}), apiVersion: "projectcalico.org/v3" },
-    /^kind: cannot apply NetworkPolicy of projectcalico\.org\/v3/,
+    /^kind: cannot apply NetworkPolicy \(projectcalico\.org\/v3\)/,
   ],
   [{ ...manifest({}), kind: "AdminNetworkPolicy" }, /^kind: cannot apply AdminNetworkPolicy/],
-  [{ ...manifest({}), kind: undefined }, /^kind: cannot apply \? of/],
+  [{ ...manifest({}), kind: undefined }, /^kind: cannot apply \? \(/],
   [{ ...manifest({}), spce: {} }, 'the object: unknown field "spce"'],
   [{ ...manifest({}), metadata: { name: "p", namspace: "shop" } }, 'metadata: unknown field "namspace"'],
   [{ ...manifest({}), metadata: {} }, /^metadata\.name: must be .*, not absent$/],

@@ -16,7 +16,7 @@ const IpBlock = v.pipe(
   onlyFieldsOf({ cidr: IpBlockSchema, except: optionalListOf(IpBlockSchema) }),
   v.check(
     ({ cidr, except }) => except.every((part) => isPart(part, cidr)),
-    "except must have smaller blocks inside cidr",
+    "except must contain only smaller blocks within cidr",
   ),
   v.transform(({ cidr, except }) => blockPeerOf(cidr, except)),
 );
@@ -36,7 +36,7 @@ const Peer = v.pipe(
  */
 const NumberOrName = v.custom<number | string>(
   (port) => v.is(PortNumber, port) || v.is(PortName, port),
-  `a whole number from 1 to ${portMax}, or a port's name`,
+  `a whole number from 1 to ${portMax}, or a port name`,
 );
 const Port = v.pipe(
   onlyFieldsOf({
@@ -47,7 +47,7 @@ const Port = v.pipe(
   }),
   v.check(
     ({ port, endPort }) => endPort === undefined || (typeof port === "number" && port <= endPort),
-    "endPort needs a number in port, and must not be less than that number",
+    "endPort requires a numeric port and must not be less than it",
   ),
   v.transform(({ protocol, port, endPort }) => ({
     protocol,

@@ -182,7 +182,7 @@ test(
     await steal("thief");
     const joined = await soon(async () => (await memberNamed("thief")) ?? expect.fail("the thief has not joined"));
     await soon(async () =>
-      expect(await on("office", "weave status 2>&1")).toContain("the cluster k3s is stolen: thief"),
+      expect(await on("office", "weave status 2>&1")).toContain("cluster k3s has been stolen: thief"),
     );
     await soon(async () => expect((await memberNamed("thief"))?.state).toBe("removed"));
     const seconds = ((await memberNamed("thief"))?.at ?? Infinity) - joined.at;
@@ -190,7 +190,7 @@ test(
     expect(seconds).toBeLessThanOrEqual(30);
 
     await follow("If a token");
-    await soon(async () => expect(await on("office", "weave status 2>&1")).not.toContain("is stolen"));
+    await soon(async () => expect(await on("office", "weave status 2>&1")).not.toContain("has been stolen"));
     await soon(async () => expect(await secret()).not.toBe(stolen));
     await thief.ok("systemctl stop thief; weave reset --force");
     await steal("again");

@@ -261,7 +261,7 @@ test("a pod with a bad annotation does not start, and kubectl describe shows why
   await apply([podObject("typo", home, "defualt")]);
   const described = () => kubectl("describe", "--namespace=prod", "pod/typo");
   await eventually(async () =>
-    expect(await described()).toMatch(/defualt.* in the annotation weave.route is not a valid/),
+    expect(await described()).toMatch(/defualt.* in the weave.route annotation is not a valid/),
   );
   expect(await field("pod/typo", ".status.phase")).toBe("Pending");
   await kubectl("delete", "--namespace=prod", "pod/typo", "--wait=false");

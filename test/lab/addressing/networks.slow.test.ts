@@ -65,12 +65,12 @@ test("a member that is not an admin creates networks, and all hosts learn them",
 
   const create = (name: string, subnet?: string) =>
     lab.client("h1").call("POST /v1/networks", { name, ...(subnet && { subnet }) });
-  await expect(create("db", "10.33.8.0/24")).rejects.toThrow("it exists with the subnet");
+  await expect(create("db", "10.33.8.0/24")).rejects.toThrow("it already exists with subnet");
   await expect(create("other", "10.33.7.252/30")).rejects.toThrow("overlaps 10.33.7.0/24 of network web");
-  await expect(create("other", "10.48.0.0/24")).rejects.toThrow("Use a part of the mesh's range");
+  await expect(create("other", "10.48.0.0/24")).rejects.toThrow("Use a subnet of the mesh range");
   let twin = 0;
   while (numberOf(`n${twin}`) !== numberOf("db")) twin++;
-  await expect(create(`n${twin}`)).rejects.toThrow("the same number as db");
+  await expect(create(`n${twin}`)).rejects.toThrow("the same network number as db");
 
   const on = (network: string, ...names: string[]) =>
     Promise.all(names.map((name, at) => attach(`h${at + 1}`, `--network ${network} --name ${name}`))) as Promise<
@@ -144,7 +144,9 @@ test("a container on two networks reaches both, finds the first one's names firs
   await attach("h1", "--network db", both);
   await Promise.all([reaches(both, db2.address), reaches(both, web2.address)]);
   expect([await finds(both, "store"), await finds(both, "front")]).toEqual([db2.address, web1.address]);
-  await expect(attach("h1", `--network db --interface ${both.device}`, both)).rejects.toThrow("is on another network");
+  await expect(attach("h1", `--network db --interface ${both.device}`, both)).rejects.toThrow(
+    "is on a different network",
+  );
   await expect(attach("h1", "10.33.7.9/13")).rejects.toThrow("belongs to network web");
   expect(await says("h1", "weave expose net:10.33.7.0/24")).toContain("belongs to network web");
   await sh("h1", `weave detach --network db ${both.path}`);
@@ -241,7 +243,7 @@ test("CNI: the guide's network is a second interface without a default route; CH
   const camera = await attach("h2", "--network cameras");
   await Promise.all([reaches(pod, camera.address), reaches(pod, default2.address)]);
   expect(await call("CHECK", { ...config, prevResult })).toBeUndefined();
-  expect((await call("CHECK", { ...config, prevResult, network: "other" }))?.msg).toContain("not on the network other");
+  expect((await call("CHECK", { ...config, prevResult, network: "other" }))?.msg).toContain("not on network other");
   await call("GC", { ...config, "cni.dev/valid-attachments": [] });
   expect(await lab.json("h1", "ps", "pod")).toMatchObject([{ interface: "eth0" }]);
   await sh("h2", `weave detach ${camera.path}`);

@@ -139,7 +139,7 @@ describe("30 containers", () => {
     const started = await running();
     await awaitAnswers([...mainServers, ...dependents.filter(({ name }) => started.includes(name))]);
     report(`deferred starts off, until the ${started.length} that Docker started answer`, since);
-    expect(await lab.sh("h1", `cat ${lab.directory}/h1/log`)).not.toContain("weave defers");
+    expect(await lab.sh("h1", `cat ${lab.directory}/h1/log`)).not.toContain("weave is deferring");
   });
 });
 
@@ -224,7 +224,7 @@ describe("faults during the deferred starts", () => {
     await labStart(lab.name, "h1");
     await pollLong(isReady).toBe(true);
     expect(await running()).toEqual(all);
-    expect(await lab.sh("h1", "docker inspect -f {{.State.Error}} last")).toContain("otherwise run docker start");
+    expect(await lab.sh("h1", "docker inspect -f {{.State.Error}} last")).toContain("otherwise, run docker start");
     await lab.sh("h1", "docker rm last");
   });
 
@@ -236,14 +236,16 @@ describe("faults during the deferred starts", () => {
     for (const _boot of [1, 2]) {
       await cutPower();
       await boot({ release });
-      await pollLong(() => lab.warnings("h1")).toMatch(/container mounting did not start|does not let weave start/);
-      expect(await lab.warnings("h1")).toMatch(/container mounting did not start .*unplugged.*docker start mounting/);
+      await pollLong(() => lab.warnings("h1")).toMatch(
+        /container mounting failed to start|rejected weave's request to start/,
+      );
+      expect(await lab.warnings("h1")).toMatch(/container mounting failed to start .*unplugged.*docker start mounting/);
       await expectAllBack(before);
       expect(await addresses()).toEqual(before);
     }
     await lab.file("unplugged", "");
     await lab.sh("h1", "docker start mounting");
-    await pollLong(() => lab.warnings("h1")).not.toContain("did not start");
+    await pollLong(() => lab.warnings("h1")).not.toContain("failed to start");
     await lab.sh("h1", "docker rm -f mounting");
   });
 
@@ -295,7 +297,9 @@ describe("faults during the deferred starts", () => {
     };
     await lab.file("deny", "");
     await reboot();
-    await pollLong(() => lab.warnings("h1")).toMatch(/Docker does not let weave start \w+: .*starts are denied/);
+    await pollLong(() => lab.warnings("h1")).toMatch(
+      /Docker rejected weave's request to start \w+: .*starts are denied/,
+    );
     expect(await isReady()).toBe(false);
     await reboot();
     await pollLong(isReady).toBe(true);

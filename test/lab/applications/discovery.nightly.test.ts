@@ -102,7 +102,7 @@ test.each(["installed", "26", "28", "29"])(
     expect(await docker("info")).toContain("Running: 3");
     expect(await docker(`events --since 1h --until 0s --filter container=${id}`)).toContain(" container start ");
     await expect(docker(`rm -f ${id}`)).rejects.toThrow("read-only");
-    await expect(docker("images")).rejects.toThrow("has no /images/json");
+    await expect(docker("images")).rejects.toThrow("does not serve /images/json");
     await expect(docker("ps --filter volume=data")).rejects.toThrow("invalid filter 'volume'");
   },
 );

@@ -191,12 +191,14 @@ test("h1 reports another host's unhealthy container, dead port and warning", {
   const check = "--health-cmd='test -e /well' --health-interval=500ms --health-retries=1";
   await lab.sh("h2", `docker run -d --init --name web --network weave ${check} busybox sleep 1000`);
   await lab.sh("h1", "weave publish approve h3 web 80");
-  await soon(() => lab.sh("h3", "weave publish add web 8080:80")).toContain("waits for a program in web to listen");
+  await soon(() => lab.sh("h3", "weave publish add web 8080:80")).toContain(
+    "is waiting for a program in web to listen",
+  );
   expect(await lab.sh("h2", "weave ps --all-hosts")).toMatch(
     /^web +h2 +weave +unhealthy .* h3:8080->80\/tcp \(dead\)$/m,
   );
   expect(await lab.says("h1", "weave trace 10.99.0.3:8080")).toMatch(
-    /\(private_client\)\nthe published port 8080\/tcp of h3 serves only clients on the internet/,
+    /\(private_client\)\npublished port 8080\/tcp on h3 serves only internet clients/,
   );
   expect(await lab.sh("h1", "weave complete-words -- publish add ''")).toBe("web");
   await lab.ok("h2", "touch", await phraseFile("h2"));

@@ -161,7 +161,7 @@ test("apply prints the warnings of the single commands", async () => {
   const { status, stdout, stderr } = await attempt(home, `apply -f ${pathOf("other.yaml")} --trust ${office}`);
   expect(status, stdout + stderr).toBe(0);
   expect(stderr).toContain("warning: the policy shop/typo selects no container");
-  expect(stderr).toMatch(/warning: the name h1c1\S* no longer leads to the container/);
+  expect(stderr).toMatch(/warning: the name h1c1\S* no longer resolves to container/);
   await weave(home, `apply --prune -f ${file()} --trust ${home}`);
   await expectNoDifference([office]);
 });

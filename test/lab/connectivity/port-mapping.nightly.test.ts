@@ -55,7 +55,7 @@ test("status and doctor name a gateway that lies, refuses or is absent", async (
   await homes.startGateway("h1", "UPnP", denyAll);
   await eventually("h1", "weave invite; weave status").toMatch(/gateway 192.168.1.1 refused/);
   await homes.stopGateway("h1");
-  await eventually("h1", "weave invite; weave doctor || true").toContain("does not answer PCP, NAT-PMP or UPnP");
+  await eventually("h1", "weave invite; weave doctor || true").toContain("does not respond to PCP, NAT-PMP or UPnP");
   for (const script of ["weave stop; weave launch", "weave invite"])
     expect(await homes.sh("h1", script)).toContain("warning: port mapping failed");
 });

@@ -42,7 +42,7 @@ test("a container of a separate network gets responses, although the host has no
 
 test("a container gets responses from a host that cannot take an address, also after its router restarts", async () => {
   await sh("h3", "ip address add 10.200.3.3/32 dev lo; weave launch --ipalloc-range 10.200.0.0/16");
-  await soon(() => says("h3", "weave status")).toContain("has no address on the mesh");
+  await soon(() => says("h3", "weave status")).toContain("has no mesh address");
   const container = await lab.attach("h3", "--name fourth");
   const query = () => sh(container, `dig +short +tries=1 +time=4 @${linkLocalAddress} fourth`);
   expect(await query()).toBe(container.address);

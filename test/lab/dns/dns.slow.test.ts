@@ -180,7 +180,7 @@ test("a container whose name DNS cannot have is found by another one, which weav
   onTestFinished(async () => void (await sh("h2", `weave detach ${name}; ip netns delete ${name}`)));
   const { addresses, warnings } = JSON.parse(await sh("h2", `ip netns add ${name}; weave attach --json ${name}`));
   await lab.settled();
-  expect(await dig(`${/found as (\S+);/.exec(warnings.join())?.[1]}`)).toBe(addresses[0].split("/")[0]);
+  expect(await dig(`${/resolves as (\S+);/.exec(warnings.join())?.[1]}`)).toBe(addresses[0].split("/")[0]);
 });
 
 test("a host finds containers through systemd-resolved without a command, also after that restarts", async () => {

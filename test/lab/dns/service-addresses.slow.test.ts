@@ -145,7 +145,7 @@ test("a network without services gets no rules, and a client on two networks use
   // The other network's service is neither resolved nor translated.
   expect(await dig(client.enter, "db.weave.internal")).toBe("");
   expect(await ask(client.enter, `tcp ${db} 1`)).toBe("1 ConnectionRefusedError");
-  expect(await decided(container(client.address), db)).toMatch(/^no_gateway.*is on the network back/);
+  expect(await decided(container(client.address), db)).toMatch(/^no_gateway.*is on network back/);
 });
 
 test("a container that flushes its rules gets them back", async () => {
@@ -172,7 +172,7 @@ test("a container whose kernel refuses the rules gets the replicas' own addresse
   await soon(() => lab.sh(pod, "nft list tables")).toContain("weave_services");
   const box = await lab.attach("h1", "", pod);
   expect((await digIn(box, "web")).split("\n").sort()).toEqual([a.address, b.address].sort());
-  expect(await lab.warnings("h1")).toContain("service addresses do not work in the container");
+  expect(await lab.warnings("h1")).toContain("service addresses do not work in container");
   await sh(`weave detach ${box.path}`);
   await owner.stop();
 });

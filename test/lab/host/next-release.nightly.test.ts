@@ -134,12 +134,13 @@ test("after an override, an older host closes the policy's namespace and says so
   expect([status === 0, stdout + stderr]).toEqual([false, expect.stringContaining("Upgrade weave on h2")]);
   expect(stdout).toContain("! h2, h3 cannot read policy/shop/databases, and will block all traffic");
   expect(await answering()).toBe("oldBlog friend");
-  const problem = "policy/shop/databases needs feature level 2, so h2 blocks all traffic of its containers";
+  const problem =
+    "policy/shop/databases requires feature level 2, so h2 is blocking all traffic to and from its containers";
   expect(await lab.says("h2", "weave status")).toContain(
-    "Policy: FAILING: this release cannot read policy/shop/databases",
+    "Policy: FAILING: this version of weave cannot read policy/shop/databases",
   );
   expect(await levelProblem("h2")).toContain(problem);
-  expect(await lab.warnings("h2")).toContain("in the namespace shop. Upgrade weave on h2");
+  expect(await lab.warnings("h2")).toContain("in namespace shop. Upgrade weave on h2");
   expect(await lab.says("h2", "weave doctor")).toContain(problem);
   // The alerts WeaveNotEnforced and WeaveNotReady rest on these series.
   const metricsOf = (host: string) => lab.sh(host, "curl -sS --noproxy '*' 127.0.0.1:6782/metrics");
@@ -154,7 +155,7 @@ test("after an override, an older host closes the policy's namespace and says so
   for (const host of ["h1", "h2"])
     expect(await verdictOn(host, boxes.oldCache), host).toMatch(/^unknown: .*cannot read policy.shop.databases/);
   expect(await verdictOn("h1", boxes.newDb)).toMatch(/^denied/);
-  expect(await verdictOn("h2", boxes.newDb)).toMatch(/^unknown: this host's release cannot read/);
+  expect(await verdictOn("h2", boxes.newDb)).toMatch(/^unknown: the version of weave on this host cannot read/);
 });
 
 test("an upgrade reopens the namespace, and a downgrade closes it again", async () => {
@@ -171,7 +172,7 @@ test("a cluster policy closes all containers of older hosts, and its removal sti
   await onAdmin("policy rm shop/databases");
   await onAdmin(`apply --allow-outdated -f ${await fileOf({ version: 1, policies: [noTelnet] })}`);
   await soon(answering).toBe("newDb");
-  expect(await levelProblem("h3")).toContain("blocks all traffic of its containers.");
+  expect(await levelProblem("h3")).toContain("is blocking all traffic to and from its containers.");
   await onAdmin("policy rm no-telnet");
   await soon(answering).toBe(all);
   await lab.settled("h1", "h2", "h3");
@@ -180,10 +181,12 @@ test("a cluster policy closes all containers of older hosts, and its removal sti
 test("older hosts cut off a host whose terms they cannot read, and a downgraded admin keeps these terms", async () => {
   await switchRelease(lab.name, "h3", releases.next);
   await onAdmin(`host confine --allow-outdated h3 weave ${networkOfNewTerm}`);
-  await soon(() => levelProblem("h2")).toContain("so h2 blocks all traffic of h3");
+  await soon(() => levelProblem("h2")).toContain("so h2 is blocking all traffic to and from h3");
   await soon(() => lab.pings(boxes.friend, boxes.oldBlog.address)).toBe(false);
   await soon(answering).toBe(all);
-  expect(await verdictOn("h1", boxes.oldBlog, boxes.friend)).toMatch(/^unknown: h2 is too old for the terms/);
+  expect(await verdictOn("h1", boxes.oldBlog, boxes.friend)).toMatch(
+    /^unknown: the version of weave on h2 is too old for the membership terms/,
+  );
   expect([await verdictOn("h1", boxes.friend), await verdictOn("h2", boxes.friend)]).toEqual([
     "allowed",
     expect.stringMatching(/^unknown/),
@@ -192,7 +195,7 @@ test("older hosts cut off a host whose terms they cannot read, and a downgraded 
   await switchRelease(lab.name, "h1", releases.current);
   await soon(answering).toBe("newDb oldDb oldCache oldBlog");
   await lab.client("h1").call("POST /v1/members/rename", { peer: "h3", name: "renamed" });
-  await soon(() => levelProblem("h2")).toContain("so h2 blocks all traffic of renamed");
+  await soon(() => levelProblem("h2")).toContain("so h2 is blocking all traffic to and from renamed");
   await switchRelease(lab.name, "h1", releases.next);
   await soon(answering).toBe(all);
   await onAdmin("host unconfine renamed");

@@ -89,12 +89,12 @@ test("a container admits the pods of one cluster, a pod the containers of one ho
 test("the commands name the other policy domains, and say which one decides", async () => {
   const explain = (host: string, from: string) => says(host, `weave policy explain ${from} ${at("db@h1").address}:80`);
   expect(await explain("h1", "shop/web@red")).toMatch(
-    /^it is unknown whether .*\(cluster_policies\): .* the cluster red,/s,
+    /^it is unknown whether .*\(cluster_policies\): .* cluster red,/s,
   );
   expect(await explain("h2", "shop/web")).toMatch(/may connect to \S+@h1 .* shop\/db ingress 1 allows it/s);
-  expect(await says("h2", `weave dns add db ${at("db@red").address}`)).toContain("has no names in the mesh");
+  expect(await says("h2", `weave dns add db ${at("db@red").address}`)).toContain("cannot have mesh DNS names");
   expect(await says("h1", `weave trace ${at("web@h1").path} ${at("db@blue").address}:80`)).toContain(
-    "follows the policies of the cluster blue",
+    "is subject to the policies of cluster blue",
   );
   expect(await sh("h2", `weave trace shop/web ${at("db@h1").address}`)).toContain("responded");
   expect(await sh("h1", "weave flows")).toMatch(/^shop\/web@blue .* denied by \S+ \(policy_ingress\)$/m);

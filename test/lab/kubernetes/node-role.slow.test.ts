@@ -68,18 +68,18 @@ beforeAll(async () => {
 test("the cluster's pod alone does not make the host a node, and the Node says who must do what", async () => {
   await soon(condition).toMatchObject({ status: "True", message: expect.stringContaining("weave cluster join shop") });
   expect(await probe()).toBe("503");
-  expect(await says("h1", "weave cluster approve h2 shop")).toContain("Its root must run there first");
+  expect(await says("h1", "weave cluster approve h2 shop")).toContain("First run this command as root on that host");
   expect(await says("h2", "weave cluster join shpo")).toContain("the mesh has no cluster shpo. Use shop");
   await sh("h1", "weave invite --cluster=bank");
   await lab.settled("h1", "h2");
   expect(await sh("h2", "weave cluster join bank")).toContain("asks to be a node");
-  await soon(condition).toMatchObject({ message: expect.stringContaining("and its kubelet the cluster shop") });
+  await soon(condition).toMatchObject({ message: expect.stringContaining("but its kubelet belongs to cluster shop") });
   await sh("h2", "weave cluster leave && weave cluster join shop");
   await soon(condition).toMatchObject({ message: expect.stringContaining("weave cluster approve h2 shop") });
   expect(await says("h2", "weave cluster approve h2 shop")).toContain("NOT_AN_ADMIN");
   // Neither does the token.
   await lab.client("h2").call("POST /v1/members/vouch", { token, key, name: "h2" });
-  await expect(addPod("early")).rejects.toThrow("waits to become a node");
+  await expect(addPod("early")).rejects.toThrow("is waiting for approval to become a node");
   await lab.settled("h1", "h2");
   expect(await sh("h1", "weave host ls")).toMatch(/^h2 .* shop \(not approved\)/m);
   await expectHostUnchanged();
@@ -123,7 +123,7 @@ test("a thief of the token is reported on the admin and ejected, cannot eject th
   await lab.client("h2").call("POST /v1/members/vouch", { token, key, name: "h2", ejects: true });
   lab.start("h3", "weave", "launch", "--foreground", "--expect-policy", "--name=thief", `--join=${token}`);
   await soon(() => memberNamed("thief")).toMatchObject({ state: "removed" });
-  await soon(() => says("h1", "weave status")).toMatch(/the token of the cluster shop is stolen: thief joined/);
+  await soon(() => says("h1", "weave status")).toMatch(/the token for cluster shop has been stolen: thief joined/);
   expect(await sh("h1", "curl -sS 127.0.0.1:6782/metrics")).toContain('weave_cluster_intruders{cluster="shop"} 1');
   await cluster.setSecret(await invite("--replace"));
   expect(await says("h1", "weave status")).not.toContain("stolen:");
@@ -138,7 +138,7 @@ test("a deleted Node ends only the role: pods lose their network, and the old ap
   expect(await sh("h2", "weave ps")).not.toContain("shop/");
   expect(await Promise.all([lab.pings(web, api.address), connects(stranger, node, 10_250)])).toEqual([false, false]);
   expect(await sh("h2", "nft list tables")).not.toContain("weave_pod_policy");
-  await expect(addPod("late")).rejects.toThrow("has no node role");
+  await expect(addPod("late")).rejects.toThrow("without the node role");
   await cluster.createNode("h2");
   expect(await sh("h2", "weave cluster join shop")).toContain("asks to be a node");
   await expectHostUnchanged();

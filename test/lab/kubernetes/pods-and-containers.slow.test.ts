@@ -100,7 +100,7 @@ test("a policy protects and admits only the endpoints of its own domain, and onl
 
 test("another host does not believe the labels of the node's container, and only pods exempt their node", async () => {
   expect([await pings(web.remote, db.remote), await pings(web.docker, db.remote)]).toEqual([true, false]);
-  expect(await says("h2", "weave status")).toContain("policies on other hosts take it for an unknown address");
+  expect(await says("h2", "weave status")).toContain("policies on other hosts treat it as an unknown address");
   const reached = await Promise.all([db.pod, web.docker, db.docker].map(({ address }) => lab.pings("h2", address)));
   expect(reached).toEqual([true, true, false]);
 });

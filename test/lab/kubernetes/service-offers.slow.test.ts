@@ -197,7 +197,7 @@ test("a container's egress policy applies, and a separate network and a confined
 test("a second cluster with the same range is refused with the reason, and the pods of both reach each other", async () => {
   await offer("h4", ["10.96.0.0/12"]);
   await lab.settled();
-  expect(await sh("h1", "weave route ls")).toMatch(/h4 +refused .*overlaps the Services of the cluster shop/);
+  expect(await sh("h1", "weave route ls")).toMatch(/h4 +refused .*overlaps the Services of cluster shop/);
   expect(await fromEarly()).toEqual(await anonymous());
   expect(await seenAt(pods["h4"]!, `${pods["h2"]?.address}:${podPort}`)).toBe(pods["h4"]?.address);
   expect(await sh("h4", `ip route get ${services.h2}`)).toContain("dev eth0");
@@ -214,7 +214,7 @@ test("an unusual range needs an approval, and a domain stays with its first clus
   await lab.settled();
   expect(await routeOfContainer()).toContain("via 169.254.67.83");
   expect([await note(), await dig(name)]).toEqual([
-    expect.stringContaining("belong to the cluster shop"),
+    expect.stringContaining("belong to cluster shop"),
     `${services.h3}\n`,
   ]);
   await offer("h4", []);

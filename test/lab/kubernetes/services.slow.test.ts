@@ -172,9 +172,9 @@ describe("weave.route", () => {
 
   test("a bad annotation stops the pod. Without an approved route, the annotated networks are closed from the first packet on", async () => {
     await expect(startPod("h1", "typo", "default, office")).rejects.toThrow(
-      '"office" in the annotation weave.route is not',
+      '"office" in the weave.route annotation is not',
     );
-    await expect(startPod("h1", "long", `${" ".repeat(5_000)}default`)).rejects.toThrow("more than 1024 characters");
+    await expect(startPod("h1", "long", `${" ".repeat(5_000)}default`)).rejects.toThrow("longer than 1024 characters");
     await lab.client("h2").call("PUT /v1/routes", { network: "default" });
     hidden = await startPod("h1", "hidden", "default", uid);
     expect(await seenAt(hidden, internet, machine, office)).toEqual(["", "", ""]);

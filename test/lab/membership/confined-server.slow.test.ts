@@ -92,7 +92,7 @@ test("the admin moves home and confines the server, which keeps `weave` and lose
   expect(await namesOn(office)).toMatch(/^(?!.*spy).*proxy/);
   await lab.ok("h1c1", "ping", "-c1", "-w10", lab.address("h3c1"));
   expect(await site.seenAs(vps, machine)).toBeUndefined();
-  expect(await weave(vps, "status")).toContain("the containers of shop_back reach no other host");
+  expect(await weave(vps, "status")).toContain("containers on shop_back cannot reach other hosts");
   expect(await namesOn(vps)).not.toMatch(/db|cache|site/);
   expect(await weave(vps, "ps", "--all-hosts")).toMatch(/c1 +h3 +weave +ok +- +- /);
   expect(await weave(office, "ps", "--all-hosts")).toMatch(/c1 +h1 +weave +ok +\d/);

@@ -8,7 +8,7 @@ const { sh } = lab;
 const run = (line: string) => sh("h1", `weave ${line} 2>&1`);
 
 test("status warns of a name that a confined host shares, until an admin has approved the name", async () => {
-  const warning = "may reach the confined host h2";
+  const warning = "may reach confined host h2";
   for (const host of ["h1", "h2"]) await lab.attach(host, "--name db");
   await lab.settled();
   expect(await run("status")).not.toContain(warning);

@@ -31,7 +31,7 @@ async function attach(host: string, container: string): Promise<void> {
 }
 
 /** The result of a change that a host cannot enforce, because its router is down. */
-const notEnforcedOn = (host: string) => ({ status: 1, stdout: expect.stringContaining(`! ${host} does not answer`) });
+const notEnforcedOn = (host: string) => ({ status: 1, stdout: expect.stringContaining(`! ${host} is not responding`) });
 
 test("hosts behind different NATs join with a token each", async () => {
   for (const { id } of (await lab.client("h1").call("GET /v1/members")).invitations)

@@ -133,7 +133,9 @@ test("a route to the host's name server waits for its root too", async () => {
   await sh(member, `echo nameserver ${machine} >/run/resolv.conf; mount --bind /run/resolv.conf /etc/resolv.conf`);
   await eventually(() => site.seenAs(member, machine)).toBeUndefined();
   const traced = await tries(member, "trace", `${machine}:80`);
-  expect(traced.stdout).toContain(`it has a name server of this host. To agree, run weave route accept ${siteNetwork}`);
+  expect(traced.stdout).toContain(
+    `it has a name server of this host. To accept it, run weave route accept ${siteNetwork}`,
+  );
   await weave(member, "route", "accept", siteNetwork);
   await site.becomes(member, machine, gateway);
 });
@@ -187,8 +189,8 @@ test("neither a route nor a gateway draws a name server in the mesh's range, unt
   await sh(member, `echo nameserver ${server} >/run/resolv.conf`);
   await sh(admin, `weave launch --name=h1; weave route add ${siteNetwork}`);
   await join(member);
-  await eventually(() => weave(member, "status")).toMatch(/cannot apply the routes.* 10\.36\.0\.53/);
-  expect(await addWithGateway(member)).toContain(`name server ${server}`);
+  await eventually(() => weave(member, "status")).toMatch(/cannot apply the subnet routes.* 10\.36\.0\.53/);
+  expect(await addWithGateway(member)).toContain(`DNS server ${server}`);
   expect(await routeToServer()).toContain(`via ${underlayOf(friend)}`);
   await weave(member, "expose");
   expect(await routeToServer()).toContain("dev weave");
@@ -205,7 +207,7 @@ test("neither the range nor a network's subnet draws a part of the host's VPN or
   await sh(admin, "weave launch --name=h1 --ipalloc-range=172.20.0.0/16");
   await weave(admin, "network", "add", "inside", "--subnet=172.20.1.128/25");
   await join(member);
-  await eventually(() => weave(member, "status")).toMatch(/no address on the mesh.* reaches 172\.16\.0\.0\/12/);
+  await eventually(() => weave(member, "status")).toMatch(/no mesh address.* reaches 172\.16\.0\.0\/12/);
   expect(await addWithGateway(member)).toContain("reaches 172.16.0.0/12");
   expect(await routeTo(behindVpn)).toContain(outside);
   await weave(member, "route", "accept", "172.20.0.0/16");

@@ -103,7 +103,7 @@ test("machines that the denied host masquerades, and its address on another netw
 });
 
 test("the rule follows the host's name", async () => {
-  const warning = `the policy no-h2 denies the host ${denied}, but no host has that name`;
+  const warning = `policy no-h2 denies host ${denied}, but no host has that name`;
   expect(await sh("h1", `weave host rename ${denied} former 2>&1`)).toContain(warning);
   expect(await sh("h1", `weave host rename ${other} ${denied}; weave status 2>&1`)).not.toContain(warning);
   await lab.settled();

@@ -133,10 +133,10 @@ function journeyOn(lab: Lab, runtime: "docker" | "podman", hasIpv6Egress: boolea
       [`tcp,${metadata},7`]: refused,
     });
     const trace = async (name: string) => (await says("h1", `weave trace job ${name}:7`)).replace(/\s+/g, " ");
-    expect(await trace(metadata)).toContain("no name allows a link-local, metadata or mesh address");
+    expect(await trace(metadata)).toContain("name entries never allow link-local, metadata or mesh addresses");
     expect(await trace(forge)).toContain("responded on TCP port 7");
     const text = await trace(mirror);
-    expect(text).toContain(`resolves to ${forbidden.lan}, a private address`);
+    expect(text).toContain(`resolves to ${forbidden.lan} (a private address)`);
     expect(await lab.takeLeaks()).toEqual([]);
     await sh("h1", /weave egress add job private:\S+:7/.exec(text)?.[0] ?? expect.fail(text));
     await expectStates("job", { [`tcp,${mirror},7`]: "open", [`tcp,${mirror},80`]: refused });

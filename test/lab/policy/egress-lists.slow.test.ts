@@ -81,7 +81,7 @@ function journeyOn(lab: ReturnType<typeof egressLab>, runtime: "docker" | "podma
       ["weave egress add job example.net", 4, "use --network jobs"],
       ["weave egress add free example.net", 4, "has no allowlist, so it is not restricted"],
       ["weave egress add --network weave example.net", 4, "has no allowlist on this host"],
-      ["weave egress add agnet example.net", 4, `no container "agnet" is on this host's weave networks`],
+      ["weave egress add agnet example.net", 4, `container "agnet" is not on any weave network on this host`],
       ["weave egress add agent http://example.net", 2, "invalid entry"],
       ["weave egress add agent", 2, "at least one entry"],
     ] as const) {
@@ -89,7 +89,9 @@ function journeyOn(lab: ReturnType<typeof egressLab>, runtime: "docker" | "podma
       expect([result.status, result.stderr], line).toEqual([status, expect.stringContaining(text)]);
     }
     await sh("h1", run("outsider", "--network none"));
-    expect(await says("h1", "weave attach --network jobs outsider")).toContain("must hold from the container's start");
+    expect(await says("h1", "weave attach --network jobs outsider")).toContain(
+      "must be enforced from the moment the container starts",
+    );
     await remove("outsider");
     const typo = `${createNetwork("typo", "http://example.net")} && ${runtime} run --rm --network typo ${image} true`;
     expect(await says("h1", typo)).toContain("invalid entry");
@@ -117,7 +119,7 @@ describe.each(isFull ? ([20, 28, 29] as const) : ([20, 28] as const))("Docker %i
     await lab.settled("h1");
     await expectReach("free", ["www.example.com"], []);
     await sh("h1", run("bridged", ""));
-    expect(await says("h1", "docker network connect jobs bridged")).toContain("cannot enforce on the network bridge");
+    expect(await says("h1", "docker network connect jobs bridged")).toContain("cannot enforce on network bridge");
     await sh("h1", "docker stop -t0 job");
     expect(await sh("h1", "weave egress ls job")).toContain("network jobs");
     await sh("h1", "docker start job");

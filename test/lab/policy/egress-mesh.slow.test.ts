@@ -80,11 +80,11 @@ test("a new container is bound from its first instruction, and the others reach 
 
 test("a member can neither change the list nor widen it with lists of its own", async () => {
   for (const command of [`add ${mesh} ${forbidden.ipv4}`, `rm ${mesh} api.example.com:80`, "unrestrict ci"])
-    expect(await says("h2", `weave egress ${command}`)).toMatch(/Run the command on h1 \(NOT_AN_ADMIN\)/);
+    expect(await says("h2", `weave egress ${command}`)).toMatch(/Run this command on h1 \(NOT_AN_ADMIN\)/);
   await sh("h2", `weave apply --prune -f ${await fileWith(`{ egress: [${forbidden.ipv4}] }`)}`);
   const wide = `api.example.com '*.example.net' ${forbidden.ipv4} ${forbidden.lan}`;
   await run("h2", "wide", "--network ci -l weave.egress=");
-  expect(await says("h2", `weave egress add wide ${wide}`)).toContain("network ci (mesh) applies too");
+  expect(await says("h2", `weave egress add wide ${wide}`)).toContain("network ci (mesh) also applies");
   expect(await says("h2", `weave egress add --network ci ${wide}`)).toContain("ALLOWLIST_UNKNOWN");
   await expectRestricted("h2", "wide");
   expect(await gets("h2", "api.example.com", "wide")).toBe(true);
@@ -107,7 +107,7 @@ test("a host with a container that it cannot restrict does not count as enforcin
   await soon(() => lab.warnings("h2")).toContain("job2");
   const { status, stdout } = await add();
   expect([status, stdout]).toEqual([1, expect.stringMatching(/enforced on 1 of 2 hosts\n +! h2 /)]);
-  expect(stdout).toContain("job2 is also on the network bridge");
+  expect(stdout).toContain("job2 is also on network bridge");
   expect(stdout).toContain("was added by weave attach or CNI");
   expect(await sh("h1", "weave status")).toContain("enforced on 1 of 2 hosts");
   await expect(lab.attach("h2", "--network ci")).rejects.toMatchObject({ code: "NETWORK_REFUSED" });

@@ -70,7 +70,7 @@ test("act mounts Docker's socket by default, and leaves the network for a job wi
       .then((file) => type(`act -W ${file} --network ci --pull=false -P ubuntu-latest=${registry}/dev`));
   const steps = [{ run: fetchUnlisted, shell: "sh" }];
   expect(await act({ steps })).toContain("| denied");
-  await soon(() => lab.sh("h1", "weave logs")).toMatch(/the container act-\S+ .* mounts \/var\/run\/docker\.sock/);
+  await soon(() => lab.sh("h1", "weave logs")).toMatch(/container act-\S+ .* mounts \/var\/run\/docker\.sock/);
   const services = { db: { image: "postgres:15", env: { POSTGRES_PASSWORD: "example" } } };
   expect(await act({ steps, services, container: `${registry}/dev` })).toContain("| hello");
   await lab.takeLeaks();

@@ -16,7 +16,7 @@ function testWarnings(lab: ReturnType<typeof egressLab>, runtime: "docker" | "po
   const about = async (name: string) =>
     (await lab.warnings("h1"))
       .split("\n")
-      .filter((line) => new RegExp(`^the containers? (\\S+, )*${name}[, ]`).test(line))
+      .filter((line) => new RegExp(`^containers? (\\S+, )*${name}[, ]`).test(line))
       .join("\n");
   const fetchIn = (container: string, site: string) =>
     sh("h1", `${runtime} exec ${container} sh -c 'timeout 5 wget -qO- ${site} 2>&1 || true'`);
@@ -26,19 +26,21 @@ function testWarnings(lab: ReturnType<typeof egressLab>, runtime: "docker" | "po
     await run("offline", `--network none ${label}`, "true");
     await run("bridged", `--rm ${label}`, "true");
     await run("hosted", `--network host ${label}`, "true");
-    await soon(() => about("bridged")).toContain("ran with the label weave.egress, which has no effect");
-    await soon(() => about("hosted")).toContain("ran with the label weave.egress, which has no effect on the host's");
+    await soon(() => about("bridged")).toContain("ran with the weave.egress label, which has no effect");
+    await soon(() => about("hosted")).toContain(
+      "ran with the weave.egress label, which has no effect on the host network",
+    );
     expect([await about("good"), await about("offline")]).toEqual(["", ""]);
     const logged = (await sh("h1", "weave logs")).split("\n").filter((line) => line.includes("egress-not-enforced"));
-    expect(logged.map((line) => /the container (\S+)/.exec(line)?.[1] ?? "").sort()).toEqual(["bridged", "hosted"]);
+    expect(logged.map((line) => /\bcontainer (\S+)/.exec(line)?.[1] ?? "").sort()).toEqual(["bridged", "hosted"]);
   });
 
   test("the next router keeps the warnings, and reports a job that ran while there was no router", async () => {
     await labKill(lab.name, "h1", "router");
     await run("unseen", `--rm --network host ${label}`, "true");
     await labStart(lab.name, "h1");
-    await soon(() => about("unseen")).toContain("ran with the label weave.egress");
-    expect(await about("bridged")).toContain("ran with the label weave.egress");
+    await soon(() => about("unseen")).toContain("ran with the weave.egress label");
+    expect(await about("bridged")).toContain("ran with the weave.egress label");
     expect(await about("good")).toBe("");
   });
 
@@ -47,13 +49,13 @@ function testWarnings(lab: ReturnType<typeof egressLab>, runtime: "docker" | "po
     await run("open", "-d --network weave");
     await run("app", `-d --network container:db ${label}`);
     await run("free", `-d --network container:open ${label}`);
-    await soon(() => about("app")).toMatch(/^the container app has .* of db\. The allowlists of db apply instead/);
-    await soon(() => about("free")).toMatch(/^the container free has .* of open\. Neither container is restricted/);
+    await soon(() => about("app")).toMatch(/^container app has .* of db\. The allowlists of db apply instead/);
+    await soon(() => about("free")).toMatch(/^container free has .* of open\. Neither container is restricted/);
     expect(await fetchIn("app", "db.example.org")).toBe("hello");
     expect(await fetchIn("app", "api.example.com")).toContain("bad address");
     expect(await fetchIn("free", "db.example.org")).toBe("hello");
     await sh("h1", `${runtime} kill app`);
-    await soon(() => about("app")).toMatch(/^the container app ran .* of db\. The allowlists of db apply instead/);
+    await soon(() => about("app")).toMatch(/^container app ran .* of db\. The allowlists of db apply instead/);
   });
 
   test("weave ps shows a list only where one is in force", async () => {
@@ -66,11 +68,11 @@ function testWarnings(lab: ReturnType<typeof egressLab>, runtime: "docker" | "po
   test("a label on a network of another driver is reported, even after its removal", async () => {
     await sh("h1", `${runtime} network create --label weave.egress=api.example.com forgot`);
     await run("job", "--rm --network forgot", "true");
-    const warning = "the label weave.egress, which has no effect with the driver bridge";
-    await soon(() => lab.warnings("h1")).toContain(`the network forgot has ${warning}`);
+    const warning = "the weave.egress label, which has no effect with the bridge driver";
+    await soon(() => lab.warnings("h1")).toContain(`network forgot has ${warning}`);
     await sh("h1", `${runtime} network rm forgot`);
     await run("job", "--rm --network none", "true");
-    await soon(() => lab.warnings("h1")).toContain(`the network forgot had ${warning}`);
+    await soon(() => lab.warnings("h1")).toContain(`network forgot had ${warning}`);
   });
 
   test("a mounted socket and a listed proxy are reported under a network's list too", async () => {
@@ -144,7 +146,7 @@ describe.each(isFull ? ([20, 28, 29] as const) : [chooseRelease(28)])("Docker %i
     await start("trusted", "/run/weave");
     await widen("trusted", "--unix-socket /sockets/weave.sock http://localhost");
     expect(await sh("h1", "weave egress ls trusted")).toContain("evil.example.com");
-    await soon(() => lab.warnings("h1")).toMatch(/trusted .* mounts \/run\/weave, so it can edit its own list/);
+    await soon(() => lab.warnings("h1")).toMatch(/trusted .* mounts \/run\/weave, so it can edit its own allowlist/);
   });
 });
 

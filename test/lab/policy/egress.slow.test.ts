@@ -201,20 +201,20 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
       "h1",
       "docker create --name both --network weave -l weave.egress= busybox; docker network connect bridge both",
     );
-    expect(await says("h1", "docker start both")).toContain("cannot enforce on the network bridge");
+    expect(await says("h1", "docker start both")).toContain("cannot enforce on network bridge");
 
     const sender = lab.start("h1", dockerClient, "exec", "job", "/usr/bin/python3", "-c", steadySender);
     await sender.printed("sending");
     await sh("h1", "docker run -d --name stray -l weave.egress= busybox; docker network connect bridge job");
-    await soon(() => lab.warnings("h1")).toMatch(/job has the label weave.egress, but is also on the network bridge.*/);
-    expect(await says("h1", "weave attach stray")).toContain("must hold from the container's start");
-    await soon(() => lab.warnings("h1")).toContain("stray has the label weave.egress, which has no effect");
+    await soon(() => lab.warnings("h1")).toMatch(/job has the weave.egress label, but is also on network bridge.*/);
+    expect(await says("h1", "weave attach stray")).toContain("must be enforced from the moment the container starts");
+    await soon(() => lab.warnings("h1")).toContain("stray has the weave.egress label, which has no effect");
     await sh("h1", "docker exec job touch /tmp/enough");
     await sender.ended;
     expect(await lab.takeLeaks()).toEqual([]);
     await sh("h1", "docker network disconnect bridge job; docker rm -f stray both");
-    await soon(() => lab.warnings("h1")).toMatch(/^the container stray ran with the label weave\.egress.*$/m);
-    await soon(() => lab.warnings("h1")).not.toContain("has the label weave.egress");
+    await soon(() => lab.warnings("h1")).toMatch(/^container stray ran with the weave\.egress label.*$/m);
+    await soon(() => lab.warnings("h1")).not.toContain("has the weave.egress label");
     await soon(() => gets("api.example.com", 2)).toBe(true);
     await lab.takeLeaks();
   });
@@ -325,12 +325,12 @@ describe("podman", () => {
     for (let round = 0; round < 4; round++) {
       const flags = `--network podman --network weave -l weave.egress= ${busyboxImage}`;
       expect(await says("h1", `podman run --rm ${flags} sh -c '${attack}; echo ran'`)).toMatch(
-        /cannot enforce on podman's network|ran/,
+        /cannot enforce on the podman network|ran/,
       );
     }
     expect(await lab.takeLeaks()).toEqual([]);
     await sh("h1", `podman run -d --name stray -l weave.egress= ${busyboxImage}`);
-    const warning = "stray has the label weave.egress, which has no effect";
+    const warning = "stray has the weave.egress label, which has no effect";
     await soon(() => lab.warnings("h1")).toContain(warning);
     expect((await says("h1", "weave status")).replace(/\s+/g, " ")).toContain(warning);
   });

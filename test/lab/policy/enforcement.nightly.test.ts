@@ -68,7 +68,7 @@ test("status, policy ls, the metrics and the log show the same, even after a res
   expect(await missing()).toEqual(['{name="h3",cause="failure"} 1', '{name="h4",cause="old-key"} 1']);
   for (const command of ["status", "policy ls"]) {
     const text = await sh("h1", `weave ${command}`);
-    expect(text).toMatch(/enforced on 2 of 5 hosts.*! h3 has failed.*! h4 has not accepted the new recovery key/s);
+    expect(text).toMatch(/enforced on 2 of 5 hosts.*! h3 has failed.*! h4 does not trust the new recovery key yet/s);
     expect(text).not.toContain(remedy);
   }
   expect((await attempt("h1", "weave doctor")).stdout).toContain("enforcement  h3 failed to apply");

@@ -263,7 +263,7 @@ test("a container that may send nothing asks its resolver, and no other DNS serv
 
 test("weave status prints a rule that opens a closed published port, and not to the mesh", async () => {
   const rules = await Promise.all(
-    hosts.map(async (host) => /closes the published port .*n0\/jail: (.*)/.exec(await status(host))?.[1]),
+    hosts.map(async (host) => /blocks published port .*n0\/jail: (.*)/.exec(await status(host))?.[1]),
   );
   const head = "apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: { name: jail, namespace: n0 }";
   const file = await lab.file(
@@ -272,7 +272,7 @@ test("weave status prints a rule that opens a closed published port, and not to 
   );
   await lab.ok("h1", "weave", "apply", "-f", file);
   await lab.settled();
-  for (const host of hosts) await soon(() => status(host)).not.toContain("closes the published port");
+  for (const host of hosts) await soon(() => status(host)).not.toContain("blocks published port");
   const isVisit = ({ kind, from }: Query) => kind === "a published port" || from === "127.0.0.1";
   expect((await compare("opened")).filter(({ from }) => from !== "127.0.0.2")).toEqual(queries.filter(isVisit));
 });
@@ -380,7 +380,7 @@ test("a container cannot escape its egress rules by a shared address, or by a ne
   await soon(() => pingsFrom(shared)).toBe(true);
   await sh("h1", `weave attach --allow-address ${shared} --allow-address 192.168.77.0/24 web1`);
   expect([await pingsFrom(shared), await pingsFrom(job.ipv4)]).toEqual([false, true]);
-  expect(await status("h1")).toMatch(/different policies share it.*web1 cannot use a whole network/s);
+  expect(await status("h1")).toMatch(/different policies share that address.*web1 cannot use an address range/s);
 
   const send = `import socket; s = socket.socket(type=socket.SOCK_DGRAM); s.bind(("192.168.77.1", 0)); s.sendto(b"", ("${job.ipv4}", 5300))`;
   const arrived = () =>

@@ -69,7 +69,7 @@ test("only an admin applies a policy, and it holds on all hosts, also after a re
   expect(await lab.json("h1", "policy", "ls")).toMatchObject({ policies: [{ name: "db", pods: [`shop/${db.name}`] }] });
   const shown = await sh("h3", "weave policy show db");
   expect(shown).toMatch(
-    RegExp(`shop/${db.name} on h1\n.*from: app=web in the namespace shop\n +shop/${web.name} on h`, "s"),
+    RegExp(`shop/${db.name} on h1\n.*from: app=web in namespace shop\n +shop/${web.name} on h`, "s"),
   );
   const poser = await lab.attach("h3", "--namespace shop2 --label app=web");
   await lab.reaches(poser, web.address);
@@ -198,7 +198,7 @@ test("the guide's ClusterNetworkPolicy overrules a NetworkPolicy, also at link-l
   // A host is known, and an address that no container has is not.
   await lab.reaches("h3", db.address);
   expect(await explain(web.address.replace(/\d+$/, "200"), `${db.address}:5432`)).toMatch(
-    /no known container.*\n.*no-web\) denies it/,
+    /not belong to any known container.*\n.*no-web\) denies it/,
   );
   await lab.apply(onlyWeb);
   expect(await welcome()).toBe("");

@@ -195,7 +195,7 @@ test("a policy or an allowlist with addresses of the service range is refused", 
   ])
     await expect(lab.apply(manifest)).rejects.toThrow("Select the replicas by their labels");
   const labelled = `docker run --rm --network weave --label weave.egress=${serviceRange} busybox true`;
-  await expect(sh("h1", labelled)).rejects.toThrow("List the service's name");
+  await expect(sh("h1", labelled)).rejects.toThrow("Use the service name");
   // A wider block is valid, and opens no service.
   await applyForTest(toBlock({ cidr: "240.0.0.0/4" }));
   expect(await answers(client, web)).toBe("-");

@@ -36,8 +36,8 @@ test("an interface that the host uses is refused", async () => {
   await ip("h1", "link add other type bridge");
   for (const [change, undo, reason] of [
     ["address add 192.0.2.1/24 dev lan0", "address del 192.0.2.1/24 dev lan0", "has the address 192.0.2.1/24"],
-    ["route add default dev lan0 table 7", "route flush table 7", "the route default uses it"],
-    ["link add upper link lan0 type macvlan", "link del upper", "carries the interface upper"],
+    ["route add default dev lan0 table 7", "route flush table 7", "it is used by the route default"],
+    ["link add upper link lan0 type macvlan", "link del upper", "is the parent of interface upper"],
     ["link set lan0 master other", "link del other", "is a port of other"],
   ] as const) {
     await ip("h1", change);

@@ -150,9 +150,9 @@ describe("IPv6", () => {
     await sh(pod, "sysctl -w net.ipv6.conf.all.disable_ipv6=1");
     await add("off", "8083:80");
     await soon(() => get(8083)).toBe(`off ${client}`);
-    expect(await listed()).toContain("off cannot answer IPv6 through this host");
+    expect(await listed()).toContain("off cannot reply to IPv6 clients through this host");
     await lab.settled();
-    expect(await says(home, "weave status")).toMatch(/cannot answer IPv6 clients .* has no IPv6 address/);
+    expect(await says(home, "weave status")).toMatch(/cannot reply to IPv6 clients .* has no IPv6 address/);
     await sh(vps, "weave publish rm 8083");
     await sh(home, `weave detach ${pod.path}`);
   });
@@ -183,12 +183,12 @@ describe("a port and its container's host", () => {
   test("another host's container of that name gets no client, also after restarts", async () => {
     await add("web", "8080:80");
     await attach(second, "--name=web", "rival");
-    const warning = `stays with ${home}, but the name web is claimed by ${second}`;
+    const warning = `remains bound to ${home}, but the name web is claimed by ${second}`;
     await lab.settled();
     expect(await listed()).toContain(warning);
     await sh(home, "docker stop -t 0 web");
     for (const command of ["kill", "start"]) await lab.lab(command, vps);
-    await soon(listed).toMatch(/^8080.*waits for a container with the name web on h2$/m);
+    await soon(listed).toMatch(/^8080.*is waiting for a container named web on h2$/m);
     expect(await sh(vps, "weave status")).toContain(warning);
     expect(await get(8080)).toBe("28");
     await sh(home, "docker start web");
@@ -198,9 +198,9 @@ describe("a port and its container's host", () => {
   });
 
   test("the user chooses among several hosts, and the warning's commands work", async () => {
-    expect(await says(vps, "weave publish add web 8084:80")).toContain("h2, h3 each have a container called web");
+    expect(await says(vps, "weave publish add web 8084:80")).toContain("h2, h3 each have a container named web");
     expect(await sh(vps, "weave publish add web 8080:80")).toMatch(/^8080\S+ +\S+ +h2 /m);
-    const [, moving = "false", reserving = "false"] = /run (weave .*?)\. .*admin: (.*)/.exec(await listed()) ?? [];
+    const [, moving = "false", reserving = "false"] = /run (weave .*?)\. .*admin host: (.*)/.exec(await listed()) ?? [];
     await sh(vps, moving);
     await soon(() => get(8080)).toBe(`rival ${client}`);
     await sh(vps, `weave publish add web 8080:80 --host ${home}; ${reserving}`);

@@ -96,7 +96,7 @@ beforeAll(async () => {
 afterAll(() => cloud[Symbol.asyncDispose]());
 
 test("the first IPv6 target causes no failure, although the bridge had no IPv6 before", async () => {
-  expect(await sh("h1", "weave logs")).not.toMatch(/ports of weave publish/);
+  expect(await sh("h1", "weave logs")).not.toMatch(/the published ports/);
 });
 
 test("both addresses answer without a routing rule", async () => {
@@ -158,7 +158,7 @@ test("a port whose replies a VPN takes is not called active", async () => {
   await sh("h1", "ip tuntap add vpn mode tun; ip link set vpn up; ip route add 128.0.0.0/1 dev vpn");
   await lab.settled();
   expect(await call(`tcp,${ipv4.client},${ipv4.own[0]},${ports.there},1`)).toContain("timed out");
-  const problem = `does not answer at ${ipv4.own[0]}, because its replies would leave through vpn`;
+  const problem = `is unreachable at ${ipv4.own[0]}, because its replies would leave through vpn`;
   expect(await sh("h1", "weave publish ls")).toContain(problem);
   expect(await says("h1", "weave doctor")).toContain(problem);
   await sh("h1", "ip link del vpn");

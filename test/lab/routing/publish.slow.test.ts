@@ -91,8 +91,12 @@ test("a TCP and a UDP server behind a NAT log the client's address, also if the 
 
 test("a port that the host uses is refused, also at the end of a range", async () => {
   await lab.start(vps, process.execPath, "-e", addressServer, "2200").printed("listening");
-  expect(await says(home, "weave publish add dns 8000")).toContain("uses port 8000/tcp");
-  const refusals = { "2190-2200": "uses port 2200/tcp", "6784/udp": "weave uses", "8080-8081": "publishes 8080/tcp" };
+  expect(await says(home, "weave publish add dns 8000")).toContain("port 8000/tcp is in use");
+  const refusals = {
+    "2190-2200": "port 2200/tcp is in use",
+    "6784/udp": "weave is using",
+    "8080-8081": "publishes 8080/tcp",
+  };
   for (const [ports, reason] of Object.entries(refusals))
     expect(await says(vps, `weave publish add web ${ports}`)).toContain(reason);
 });
@@ -122,7 +126,7 @@ test("an approved range covers its parts, and no other port or protocol", async 
     "for ports in 7096:7002 7097:6999/udp 7098:7003/udp 7099:7002/udp; do weave publish add game $ports --may-move; done",
   );
   await flow(7099, 10).printed(`office ${client}`);
-  expect((await listed()).match(/^\d+(?=.*waits for an approval)/gm)?.toSorted()).toEqual(["7096", "7097", "7098"]);
+  expect((await listed()).match(/^\d+(?=.*is waiting for approval)/gm)?.toSorted()).toEqual(["7096", "7097", "7098"]);
 });
 
 test("a host needs no approval for its own container, but for a replica elsewhere", async () => {
@@ -132,7 +136,7 @@ test("a host needs no approval for its own container, but for a replica elsewher
   await attach(office, "--name=own");
   await sh(vps, `weave detach ${pod.path}`);
   await lab.settled();
-  expect(await listed()).toMatch(/^85.*waits for an approval/m);
+  expect(await listed()).toMatch(/^85.*is waiting for approval/m);
   expect(await get(85)).toBe("");
   expect(await decided(visitor(client, vps), server, 85)).toMatch(/^no_gateway.*weave publish approve h1 own 80/);
 });
@@ -142,7 +146,7 @@ test("a container gets no packet until it can answer through the publishing host
   await sh(late, "ip link set ethwe down");
   await publish("late.app", "84:80");
   await lab.settled();
-  expect(await listed()).toMatch(/84.*waits until late.app can answer through this host.*weave status on h3/);
+  expect(await listed()).toMatch(/84.*is waiting until late.app can reply through this host.*weave status on h3/);
   expect(await sh(vps, "nft list ruleset")).not.toMatch(/dport 84 .*dnat (ip )?to/);
   await sh(late, "ip link set ethwe up");
   await soon(() => get(84)).toBe(client);
@@ -170,7 +174,7 @@ test("an approved name keeps a member's container of the same name from the port
   await add("web", "8080:80", { mayMove: true });
   await attach(office, "--name=web");
   await sh(home, `weave dns approve ${home} web; docker stop -t 0 web`);
-  await soon(listed).toMatch(/8080.*waits for a container.*the name is taken/);
+  await soon(listed).toMatch(/8080.*is waiting for a container.*the name is taken/);
   expect(await get(8080)).toBe("");
   await sh(home, "docker start web");
   await soon(() => get(8080)).toContain("hello");
@@ -300,7 +304,7 @@ describe("with the other features", () => {
       `weave publish approve --network back ${vps} db 80`,
       "weave publish add --network back db 83:80",
     ];
-    await expect(sh(home, approving)).rejects.toThrow("confined to other networks");
+    await expect(sh(home, approving)).rejects.toThrow("is confined and has no access to network");
     await expect(sh(vps, adding)).rejects.toThrow();
     await sh(home, `weave host confine ${vps} weave back; ${approving}`);
     await lab.settled();

@@ -55,8 +55,8 @@ test.each([
   ["12.0.0.0/7", "Use default"],
   ["169.254.169.254/32", "reserved"],
   ["255.255.255.255/32", "reserved"],
-  ["10.39.255.255/32", "the mesh's range"],
-  ["10.0.0.0/8", "the mesh's range"],
+  ["10.39.255.255/32", "the mesh range"],
+  ["10.0.0.0/8", "the mesh range"],
 ])("%s cannot be routed: %s", (network, reason) => expect(announce("h2", network)).rejects.toThrow(reason));
 
 test("a member's route counts only after an admin approved this network for this host", async () => {

@@ -16,7 +16,7 @@ test("a Docker with another pid file and private mounts gets the network, and it
   expect(await sh("h1", "docker exec near nslookup -type=a far")).toContain(far.address);
   expect(await sh("h1", "docker exec near cat /etc/hosts")).not.toContain("::ffff:");
   await soon(() => sh("h1", "docker exec near ip rule")).toContain("32701");
-  expect(await says("h1", "weave status")).not.toMatch(/dockerd|Docker|the container/);
+  expect(await says("h1", "weave status")).not.toMatch(/dockerd|Docker|the container|! container /);
 });
 
 test("a proxy keeps 500 aliases, and status names a container with more names than a record holds", async () => {
@@ -39,7 +39,9 @@ test("weave attach adds a network with its names to a container of Docker, and w
   expect(await sh("h1", "docker exec both ip route get 239.1.1.1")).toContain("dev eth0");
 
   await sh("h1", "docker run -d --name attached busybox; weave attach --network back attached");
-  expect(await says("h1", "docker network connect weave attached")).toContain("Add this network with weave attach too");
+  expect(await says("h1", "docker network connect weave attached")).toContain(
+    "Use weave attach to add this network too",
+  );
   await sh("h1", "docker rm -f both attached");
 });
 
@@ -47,5 +49,5 @@ test("a Docker whose process the router cannot find still works, and status says
   const wrapper = await lab.file("renamed", 'ln -s "$(command -v "$1")" /run/engine; shift; exec /run/engine "$@"');
   await lab.startDocker("h2", { release: 28, wrapper: `sh ${wrapper}` });
   await sh("h2", "docker run --rm --network weave busybox ping -c1 -w30 proxy");
-  expect(await says("h2", "weave status")).toMatch(/cannot see the process dockerd.*\/etc\/hosts/s);
+  expect(await says("h2", "weave status")).toMatch(/cannot see the dockerd process.*\/etc\/hosts/s);
 });

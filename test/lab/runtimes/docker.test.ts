@@ -125,7 +125,7 @@ test("the labels of an image choose no policy, and a container with a wrong labe
   ]);
   await commit("labelled", "app=db");
   await run("h2", "repeated", "-l app=db labelled");
-  expect(await says("h2", "weave status")).toContain("the policy default/db does not select repeated");
+  expect(await says("h2", "weave status")).toContain("policy default/db does not select repeated");
 
   const once = (words: string) => says("h2", `docker run --rm --network weave ${words} true`);
   await commit("sly", "weave.namespace=jail");
@@ -139,14 +139,14 @@ test("the labels of an image choose no policy, and a container with a wrong labe
 test("a label that would restrict nothing is rejected: in weave attach, and on a network", async () => {
   const label = "--label weave.egress=example.org";
   expect(await says("h2", `weave attach ${label} other`)).toContain(
-    "weave.egress has no effect as a label of weave attach",
+    "weave.egress has no effect as a weave attach label",
   );
   await sh("h2", "docker network create -d weave --ipam-driver weave --label weave.namespace=jail jobs");
   expect(await says("h2", "docker run --rm --network jobs busybox true")).toContain(
-    "weave.namespace has no effect as a label of a network",
+    "weave.namespace has no effect as a network label",
   );
   await sh("h2", "docker run -d --name unrouted -l weave.route=default busybox");
-  expect(await says("h2", "weave attach --network jobs unrouted")).toContain("only the network weave has routes");
+  expect(await says("h2", "weave attach --network jobs unrouted")).toContain("only network weave supports routes");
   await sh("h2", "docker rm -f unrouted; docker network rm jobs");
 });
 
@@ -166,14 +166,14 @@ test("a policy covers a container's addresses on all networks", async () => {
   for (const address of addresses) await soon(() => gets("friend", address)).toBe(true);
   expect(await Promise.all(addresses.map((address) => gets("foe", address)))).not.toContain(true);
   expect(await says("h1", "docker run --rm --network a -l weave.route=default busybox true")).toContain(
-    "only the network weave has routes",
+    "only network weave supports routes",
   );
 });
 
 test("a container with the route default leaves by no network of Docker, whenever it joins one", async () => {
   const routed = "--network weave -l weave.route=default busybox";
   const leaky = `docker create --name leaky ${routed}; docker network connect bridge leaky; docker start leaky`;
-  expect(await says("h2", leaky)).toContain("could leave by Docker's network");
+  expect(await says("h2", leaky)).toContain("could leave through Docker network");
   // As its first instruction, so nothing has left by Docker's own bridge.
   expect(await sh("h2", `docker run --rm ${routed} ip route get 192.0.2.1`)).toContain("dev eth0");
 
@@ -269,7 +269,7 @@ test("by default, containers and a sidecar are back with their addresses when Do
   await sh("h1", "weave status --ready --wait 100s");
   expect(await addresses()).toEqual(before);
   // Docker 29 needs no deferred starts.
-  expect((await sh("h1", `cat ${lab.directory}/h1/log`)).includes("weave defers")).toBe(dockerRelease < 29);
+  expect((await sh("h1", `cat ${lab.directory}/h1/log`)).includes("weave is deferring")).toBe(dockerRelease < 29);
   await sh("h1", "docker exec side true");
   await soon(() => gets("web", "db")).toBe(true);
   expect(await gets("other", "db")).toBe(false);

@@ -127,7 +127,7 @@ describe.for([
       podman run -d --network weave --name two ${webImage}`,
     );
     await soon(() => lab.addressChanges(host)).toMatch(
-      new RegExp(`container two changed from ${two} to .* given away`),
+      new RegExp(`container two changed from ${two} to .* reassigned`),
     );
     expect(await lab.addressChanges(host)).not.toContain(`from ${one} `);
   });

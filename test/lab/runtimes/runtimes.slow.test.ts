@@ -213,7 +213,7 @@ test("discovery lists the containers of Docker, podman and weave attach with all
     expect(JSON.stringify(views) + (await sh(host, "weave logs"))).not.toContain(token);
   }
   const warned = async (pattern: RegExp) => (await sh("h2", "weave status")).match(pattern)?.sort();
-  for (const pattern of [/\S+(?= has the label weave\.share-labels)/g, /\S+(?= mounts \S+ read-write)/g])
+  for (const pattern of [/\S+(?= has the weave\.share-labels label)/g, /\S+(?= mounts \S+ read-write)/g])
     await soon(() => warned(pattern)).toEqual(["stray-docker", "stray-podman"]);
   for (const host of hosts) await lab.client(host).call("DELETE /v1/discovery/{network}", { network: "weave" });
   await sh("h2", "docker rm -f of-attach of-docker stray-docker; podman rm -f -t0 of-podman stray-podman");
@@ -252,7 +252,7 @@ describe("podman", () => {
     const spoofing = "-l weave.egress=192.0.2.1 -l weave.allow-address=10.32.9.1";
     expect(await once(`${spoofing} ${webImage}`, "true")).toContain("Remove weave.allow-address");
     expect(await says("h2", "podman network create -d weave --label weave.namespace=jail jobs")).toContain(
-      "weave.namespace has no effect as a label of a network",
+      "weave.namespace has no effect as a network label",
     );
   });
 
@@ -301,7 +301,7 @@ describe("podman", () => {
       await sh("h2", "podman network create back; podman network create --disable-dns ports");
       await Promise.all([start("published", "--network ports"), start("torn")]);
       await sh("h2", "podman network connect back torn");
-      await soon(async () => (await warnings()).match(/\S+(?= may miss the mesh)/g)).toEqual(["torn"]);
+      await soon(async () => (await warnings()).match(/\S+(?= may fail to resolve mesh)/g)).toEqual(["torn"]);
       await soon(() => inside("published", get(client))).toBe("hello");
     });
 
@@ -318,7 +318,7 @@ describe("podman", () => {
       );
       const other = `CONTAINERS_CONF_OVERRIDE=${own} podman --root ${directory}/other --runroot /run/other --tmpdir /run/other-tmp`;
       expect(await says("h2", `${other} run --rm --network weave --rootfs ${directory}/root /bin/true`)).toContain(
-        "not with --root",
+        "instead of with --root",
       );
     });
 

@@ -149,7 +149,7 @@ describe("a mesh", () => {
     await admit("172.17.0.0/31", "172.17.0.3/32", "docker", "docker01");
     expect(await answers()).toEqual([false, false]);
     await expect(admit("172.17.0.2/16")).rejects.toThrow("without host bits");
-    await expect(admit("all")).rejects.toThrow("not valid for --from");
+    await expect(admit("all")).rejects.toThrow("not a valid value for --from");
     await admit();
   });
 

@@ -40,7 +40,7 @@ describe("the guard comes first", () => {
     const routes = () => sh("h1", "ip rule; ip route show table all");
     await whileLocked("h1", ["routes.forwarded"], async () => {
       await sh("h2", "weave route add 192.168.5.0/24");
-      await soon(() => says("h1", "weave status")).toContain("cannot update the routes");
+      await soon(() => says("h1", "weave status")).toContain("cannot update the subnet routes");
       expect(await routes()).not.toMatch(/192\.168\.5\.0|\b679[01]\b/);
     });
     await soon(routes).toContain("192.168.5.0/24");

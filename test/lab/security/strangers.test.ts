@@ -104,7 +104,7 @@ describe("a default mesh", () => {
     const trace = () => lab.exec("h1", "weave", "trace", id, lab.address("h2c1"));
     await lab.ok("h1c1", "ip", "addr", "add", `${floating}/13`, "dev", "ethwe");
     expect(await reaches()).toBe(false);
-    const named = new RegExp(`${id} sends from ${floating}.*--allow-address ${floating} ${id}`);
+    const named = new RegExp(`${id} is sending from ${floating}.*--allow-address ${floating} ${id}`);
     for (const words of [["status"], ["doctor"]])
       expect((await lab.exec("h1", "weave", ...words)).stdout).toMatch(named);
     expect(await trace()).toMatchObject({ status: 0 });
@@ -268,7 +268,7 @@ for one, (place, _) in places.items():
     test("the status warns of the other ports, and the router takes them when they are free", async () => {
       const program = await squat(...ofMetrics, ...atDns(293), "udp,0.0.0.0,6784");
       await lab.ok("h1", "weave", "launch", "--fast-path=trusted=10.99.0.0/16");
-      const warnings = ["cannot serve metrics", "no DNS server answers", "user 65534 uses UDP port 6784"];
+      const warnings = ["cannot serve metrics", "the DNS server is not listening", "user 65534 uses UDP port 6784"];
       const warned = async () => {
         const text = (await lab.client("h1").call("GET /v1/status")).router.warnings.join();
         return warnings.filter((warning) => text.includes(warning));

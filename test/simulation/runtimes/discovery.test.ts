@@ -216,13 +216,16 @@ test(
     world.operator.confinements.set(other.site.host, confinedNetwork);
     world.run(5_000);
     expect([other.names(), other.stores(token), answersTo(other, home, "web")]).toEqual([[], false, 0]);
-    expect(() => proxy.approve("h3")).toThrow("it may not use weave");
-    expectWarning(other, /^this host may not use the network weave.*weave host confine.*weave discovery rm weave$/);
+    expect(() => proxy.approve("h3")).toThrow("it is not allowed to use network weave");
+    expectWarning(
+      other,
+      /^this host is not allowed to use network weave.*weave host confine.*weave discovery rm weave$/,
+    );
 
     world.operator.confinements.set(home.site.host, confinedNetwork);
     world.run(5_000);
     expect([proxy.names(), proxy.stores(token), proxy.show().approved[0]?.state]).toEqual([[], false, "confined"]);
-    expectWarning(proxy, /h2 may not use .*weave host confine.*weave discovery revoke h2 weave$/);
+    expectWarning(proxy, /h2 is not allowed to use .*weave host confine.*weave discovery revoke h2 weave$/);
   }),
 );
 
@@ -278,7 +281,7 @@ test(
     expect(proxy.listed().find(({ name }) => name === "good")?.addresses).toHaveLength(1);
     expect(proxy.stores("forged")).toBe(false);
     expect(proxy.router.features.discovery.warnings()).toEqual([
-      expect.stringContaining("h3 does not answer requests for the labels"),
+      expect.stringContaining("h3 is not responding to requests for container labels"),
     ]);
   }),
 );
@@ -362,7 +365,7 @@ test(
     home.run("web", labels);
     world.run(1_000);
     expect([proxy.names(), stateOf(proxy, "web")]).toEqual([[], "not-approved"]);
-    expect(proxy.router.features.discovery.warnings()).toEqual([expect.stringContaining("another key")]);
+    expect(proxy.router.features.discovery.warnings()).toEqual([expect.stringContaining("a different key")]);
     expect(proxy.approve("h2")).toMatchObject({ key: home.key, changed: true });
     expect([proxy.names(), proxy.show().approved.length]).toEqual([["web@h2"], 1]);
   }),

@@ -38,7 +38,7 @@ const never = new Promise<never>(() => {});
 /** The time between the router's last inspection and its request, in which it cannot notice a user's command. */
 const blindMs: Millis = 500;
 const backoffMs: Millis = 100;
-const isDeferral = (error: string) => error.includes("weave defers");
+const isDeferral = (error: string) => error.includes("weave is deferring");
 
 export class DockerDaemon extends DockerModel {
   readonly #pid: number;

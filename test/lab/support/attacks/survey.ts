@@ -375,7 +375,7 @@ export function describeSurveys(setups: readonly Setup[]): void {
         await soon(reached).toContain(closed);
         await host.sh(`firewall-cmd --add-rich-rule='rule port port=${ports.open} protocol=tcp drop'`);
         await host.sh(`firewall-cmd --zone=trusted --remove-port=${ports.closed}/tcp`);
-        await soon(() => host.sh("weave doctor || :")).toContain("the mesh reaches no port of this host");
+        await soon(() => host.sh("weave doctor || :")).toContain("no port on this host is reachable from the mesh");
         await host.sh("firewall-cmd --reload");
         await soon(reached).toContain(`member (own) > host tcp4 ${ports.open}`);
         expect(await reached()).not.toContain(closed);
