@@ -27,7 +27,7 @@ export function enforcementText({ kinds, hosts }: EnforcementView): string {
       : "are offline, and may not enforce this until they reconnect";
   return [
     `enforced on ${enforcing.length} of ${plural(hosts.length, noun)}`,
-    ...abridgedLines(exceptions, exceptionsShown, "hosts, which --json lists"),
+    ...abridgedLines(exceptions, exceptionsShown, "hosts (use --json to list all)"),
     ...(offline.length === 0 ? [] : [`  ${abridged(offline, namesShown)} ${later}`]),
   ].join("\n");
 }

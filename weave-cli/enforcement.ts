@@ -53,14 +53,14 @@ export async function printEnforced<Result extends object>(
   const { json = false, waitOffline = false } = options;
   if (!json) print({}, result, render);
   const enforcement = await awaitEnforcement(client, options, change).catch((error: WeaveError) => {
-    const text = `the change is stored, but it is unknown which hosts enforce it: ${error.message}`;
+    const text = `the change was saved, but its enforcement could not be checked: ${error.message}`;
     throw new WeaveError(error.code, text, error.facts);
   });
   if (json) print({ json }, { ...result, enforcement }, () => "");
   else print({}, await withFingerprint(client, enforcement), enforcementText);
   const names = namesBehind(enforcement, waitOffline);
   if (names.length === 0) return;
-  const text = `the change is not enforced on ${abridged(names, namesShown)}. It stays stored, and weave status shows when all hosts enforce it`;
+  const text = `the change is not enforced on ${abridged(names, namesShown)}. It has been saved; run weave status to see when all hosts enforce it`;
   process.exitCode = reportError(cliError("NOT_ENFORCED", text, { hosts: names.join(", ") }), json);
 }
 
@@ -81,12 +81,13 @@ export async function enforcementOfPolicies(client: Client): Promise<Enforcement
  */
 export async function enforcementWarning(client: Client): Promise<string | undefined> {
   const report = await currentEnforcement(client).catch((error: Error) => error);
-  if (report instanceof Error) return `cannot tell which hosts enforce the current restrictions: ${report.message}`;
+  if (report instanceof Error)
+    return `cannot determine which hosts enforce the current restrictions: ${report.message}`;
   const names = report.hosts.flatMap(({ name, state, cause }) =>
     state === "enforced" || state === "offline" || cause === "busy" ? [] : name,
   );
   if (names.length === 0) return undefined;
-  return `the current restrictions are not confirmed by ${abridged(names, namesShown)}, so real traffic may differ from this plan. For the reason, run weave status`;
+  return `the current restrictions have not been confirmed by ${abridged(names, namesShown)}, so real traffic may differ from this plan. Run weave status to see why`;
 }
 
 async function awaitEnforcement(

@@ -68,5 +68,5 @@ export function cliError(
 /** @throws NOT_ROOT */
 export function assertRoot(command: string): void {
   if (process.geteuid?.() === 0) return;
-  throw cliError("NOT_ROOT", `weave ${command} changes the host's network: run it as root`);
+  throw cliError("NOT_ROOT", `weave ${command} changes the host's network configuration; run it as root`);
 }

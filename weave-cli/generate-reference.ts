@@ -25,7 +25,7 @@ export async function commandReference(): Promise<string> {
   return [
     "<!-- Generated from the help by `npm run generate`. To change a text, edit weave-cli/commands/. -->",
     "# Commands\n",
-    "This page has the output of `weave COMMAND --help` for every command. All commands share the [exit statuses](#exit-status).\n",
+    "This page contains the output of `weave COMMAND --help` for every command. All commands share the [exit statuses](#exit-status).\n",
     ...overview,
     ...[...groups].flatMap(([group, commands]) => [
       `## ${group}\n`,

@@ -52,9 +52,9 @@ test("a launch neither ignores a token, nor deletes an identity without a means 
     assertOneAdmissionOption(flagsOf(options), stored);
   expect(check({ join: "TOKEN", open: true }, "")).toThrow("--open");
   expect(check({ join: "TOKEN", open: false }, "")).not.toThrow();
-  expect(check({ identity: "new" }, "")).toThrow("needs a token");
-  expect(check({ identity: "new" }, "open = false")).toThrow("needs a token");
-  expect(check({ identity: "new" }, "join = /deleted/token")).toThrow("needs a token");
+  expect(check({ identity: "new" }, "")).toThrow("requires a token");
+  expect(check({ identity: "new" }, "open = false")).toThrow("requires a token");
+  expect(check({ identity: "new" }, "join = /deleted/token")).toThrow("requires a token");
   expect(check({ identity: "new", join: "TOKEN" }, "")).not.toThrow();
   expect(check({ identity: "new" }, "password-file = /etc/weave/password")).not.toThrow();
 });

@@ -390,7 +390,7 @@ function trialsAcrossBridge(filtersBridges: boolean) {
       [{ target: "fd00::3" }, "dropped"],
     ),
     ...trials(
-      "a container with an address of a LAN",
+      "a container with an address in a LAN",
       { ...toWeb, source: "192.168.7.1", target: "192.168.7.9" },
       tracked(web),
       [{ source: "203.0.113.9" }, tracked(web)],

@@ -153,7 +153,7 @@ describe("the Debian package", () => {
       const visible = await second.ok("sh", "-c", "ps -eww -o args; systemctl show weave; cat /etc/weave/*");
       expect(visible).toContain("name = office");
       expect(visible).not.toContain(token);
-      expect(await second.ok("weave", "stop")).toContain("starts again at boot");
+      expect(await second.ok("weave", "stop")).toContain("will start automatically at boot");
       await second.ok("sh", "-c", "rm -r /run/weave && systemctl start multi-user.target");
       await second.ok("weave", "status", "--ready", "--wait", "60s");
       expect(JSON.parse(await second.ok("weave", "status", "--json"))).toMatchObject({ router: { name: "office" } });

@@ -51,7 +51,7 @@ test("ls counts the containers of other hosts, and points out a misspelt selecto
   expect(text).toMatch(/^shop\/db +egress, ingress +2 to 3 \(1 offline\) +0 +0$/m);
   expect(text).toContain("! shop/db: 1 container with hidden label values");
   expect(text).toContain("! shop/db ingress 1: no container matches teir=web in namespace shop");
-  expect(text).toContain("as last announced: h3");
+  expect(text).toContain("as they were last announced: h3");
 });
 
 test("show prints the rules with their containers", () => {
@@ -73,6 +73,6 @@ ingress 2: allow (0 connections on this host)
     from: any address
    ports: all traffic
 
-no rule for egress: such connections are denied, unless another policy allows them`,
+no rule for egress: these connections are denied unless another policy allows them`,
   ]);
 });

@@ -207,9 +207,9 @@ describe("a suggestion", () => {
       podSelector: { matchLabels: { app: "db" } },
       policyTypes: ["Ingress", "Egress"],
     });
-    expect(text).toContain("because they have no naming label: plain.");
+    expect(text).toContain("because they have no label that names their service: plain.");
     expect(text).toMatch(/--label app=NAME.*cannot select weave\.service/s);
-    expect(text).toContain("# Not allowed: udp/514 from web, because the server never accepted or answered it.");
+    expect(text).toContain("# Not allowed: udp/514 from web, because the server never accepted it or responded.");
   });
 
   test("uses the label that a container got after its flows", () => {
@@ -445,8 +445,8 @@ describe("a plan", () => {
       "  FROM  TO  PORT   LAST  WAS DENIED BY",
       "  web   db  tcp/2  0ms   policy_ingress: shop/db",
       "1 connection that worked earlier would stay denied; see --json",
-      "h1 watched for 1m 0s",
-      "! some connections were not checked: h2 did not answer",
+      "h1 recorded flows for 1m 0s",
+      "! some connections were not checked: h2 did not respond",
       "! the verdict on 1 connection is unknown, because h2 is offline: web to db tcp/6",
       "! the effect of these changes is unknown: exposure on weave from wg0",
     ]);

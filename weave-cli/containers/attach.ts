@@ -56,8 +56,10 @@ export async function attach(words: readonly string[], options: AttachOptions): 
 async function noteName(id: string): Promise<void> {
   const { names, listening } = await new WeaveClient().call("GET /v1/names");
   const name = names.find(({ owner }) => owner === id)?.name;
-  if (name !== undefined) note(`weave: containers of all hosts find it as ${name}. Try: weave dns lookup ${name}`);
-  if (listening.includes(linkLocalAddress)) note(`weave: it finds their names at the DNS server ${linkLocalAddress}`);
+  if (name !== undefined)
+    note(`weave: containers on all hosts can resolve it as ${name}. Try: weave dns lookup ${name}`);
+  if (listening.includes(linkLocalAddress))
+    note(`weave: the container can resolve mesh names with the DNS server at ${linkLocalAddress}`);
 }
 
 /** Drops empty values, so that a flag such as `--route ""` sends an empty list, which clears the earlier setting. */
@@ -66,7 +68,7 @@ const given = (values: readonly string[]) => values.filter((text) => text !== ""
 function splitLabel(text: string): readonly [string, string] {
   const at = text.indexOf("=");
   if (at > 0) return [text.slice(0, at), text.slice(at + 1)];
-  throw invalidField("label", `${text} is not a valid label. Use a form such as --label app=web`);
+  throw invalidField("label", `${text} is not a valid label. Use KEY=VALUE, as in --label app=web`);
 }
 
 /**
@@ -83,7 +85,7 @@ function splitWords(words: readonly string[]): {
   if (wrong !== undefined) {
     throw new WeaveError(
       "ADDRESS_INVALID",
-      `${wrong} is not a valid address. Use 10.2.1.3/24, net:10.2.1.0/24 or net:default, and write the container last`,
+      `${wrong} is not a valid address. Use 10.2.1.3/24, net:10.2.1.0/24 or net:default, and put the container last`,
       { address: wrong },
     );
   }
@@ -105,5 +107,6 @@ export async function detach(
     interface: options.interface,
   });
   print(options, detached, (view) => view.released.map(ipOf).join("\n"));
-  if (!detached.changed && !options.json) note(`weave: ${container} is not attached there; weave ps lists what is`);
+  if (!detached.changed && !options.json)
+    note(`weave: ${container} is not attached there; run weave ps to list attached containers`);
 }

@@ -24,7 +24,7 @@ export async function capture([container = "", ...filter]: readonly string[], op
   if (found?.hostInterface == null)
     throw new WeaveError(
       "CONTAINER_UNKNOWN",
-      `${container} is not attached to this host; weave ps lists the containers that are`,
+      `${container} is not attached to this host; run weave ps to list attached containers`,
       {
         container,
       },

@@ -10,7 +10,7 @@ import { table } from "../render.ts";
 const additions = { connected: "connected", resolved: "resolved, but not connected to", denied: "denied" } as const;
 
 const omissions = {
-  unanswered: "the server never accepted or answered it",
+  unanswered: "the server never accepted it or responded",
   "dns-server": "another DNS server would let the container send queries for any name",
   "no-entry": "no entry allows that destination safely",
 } as const;
@@ -25,7 +25,7 @@ export async function suggest(container: string, options: OutputOptions): Promis
 function printText(container: string, { lists, omitted, incomplete }: AllowlistSuggestionView): void {
   for (const line of incomplete) note(`! ${line}`);
   for (const flow of omitted)
-    note(`! left out ${protocolPortText(flow)} to ${flow.peer}, because ${omissions[flow.reason]}`);
+    note(`! omitted ${protocolPortText(flow)} to ${flow.peer}, because ${omissions[flow.reason]}`);
   for (const list of lists) {
     note(headingOf(container, list));
     const rows = list.added.map(({ entry, reason }) => [entry, additions[reason]]);
@@ -37,7 +37,7 @@ function printText(container: string, { lists, omitted, incomplete }: AllowlistS
 function headingOf(container: string, { list, added }: SuggestedListView): string {
   if (list === null)
     return added.length > 0
-      ? `this list allows what ${container} used:`
-      : `${container} used nothing, so its list is empty:`;
-  return `the list of ${allowlistName(list)}, ${added.length > 0 ? "plus what it denied" : "which needs no new entries"}:`;
+      ? `this allowlist covers the destinations that ${container} used:`
+      : `${container} used no destinations, so its allowlist is empty:`;
+  return `the allowlist of ${allowlistName(list)}, ${added.length > 0 ? "plus the destinations that it denied" : "which needs no new entries"}:`;
 }

@@ -19,7 +19,7 @@ export async function list(container: string | undefined, { json = false }: Opti
   const lists = await new WeaveClient().call("GET /v1/allowlists", { container });
   const none =
     container === undefined
-      ? "no container or network of this host has an allowlist"
+      ? "no container or network on this host has an allowlist"
       : `no allowlist applies to ${container}`;
   print({ json }, lists, (all) => (all.length === 0 ? none : listsText(all)));
 }
@@ -48,11 +48,14 @@ export function remove(first: string | undefined, others: readonly string[], opt
 async function edit(verb: "add" | "rm", words: readonly string[], options: Options): Promise<void> {
   const { json = false, network, mesh = false } = options;
   if (mesh && network === undefined)
-    throw apiError("API_REQUEST_INVALID", "--mesh needs --network NAME, because only a network has a mesh-wide list");
+    throw apiError(
+      "API_REQUEST_INVALID",
+      "--mesh requires --network NAME, because only networks have mesh-wide allowlists",
+    );
   if (!mesh && (options.timeout !== undefined || options.waitOffline))
     throw apiError(
       "API_REQUEST_INVALID",
-      "--timeout and --wait-offline need --mesh, because other lists bind one host",
+      "--timeout and --wait-offline require --mesh, because other allowlists apply to only one host",
     );
   const [container, ...texts] = network === undefined ? words : [undefined, ...words];
   // Accept commas too, so that a label's value can be pasted.
@@ -60,17 +63,20 @@ async function edit(verb: "add" | "rm", words: readonly string[], options: Optio
   if (entries.length === 0)
     throw apiError(
       "API_REQUEST_INVALID",
-      `name a container or a network, and at least one entry, as in: weave egress ${verb} ${network === undefined ? (container ?? "CONTAINER") : `--network ${network}`} api.example.com:443`,
+      `specify a container or a network, and at least one entry, as in: weave egress ${verb} ${network === undefined ? (container ?? "CONTAINER") : `--network ${network}`} api.example.com:443`,
     );
   const change = verb === "add" ? { add: entries } : { remove: entries };
   if (mesh && network !== undefined) return editMeshList(network, change, options);
   const request = { container, network, ...change };
-  const edited = await withProgress("applying the list", new WeaveClient().call("POST /v1/allowlists/edit", request));
+  const edited = await withProgress(
+    "applying the allowlist",
+    new WeaveClient().call("POST /v1/allowlists/edit", request),
+  );
   const [done, preposition] = verb === "add" ? ["added", "to"] : ["removed", "from"];
   print({ json }, edited, ({ changed }) =>
     changed
-      ? `${done} ${entries.join(", ")} ${preposition} the list of ${allowlistName(edited)}`
-      : `the list of ${allowlistName(edited)} is unchanged`,
+      ? `${done} ${entries.join(", ")} ${preposition} the allowlist of ${allowlistName(edited)}`
+      : `the allowlist of ${allowlistName(edited)} is unchanged`,
   );
   if (!json) for (const warning of edited.warnings) note(`weave: warning: ${warning}`);
 }

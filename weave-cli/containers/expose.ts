@@ -20,9 +20,9 @@ export async function expose(
   const request = { addresses, network, name, from: from?.filter((origin) => origin !== "") };
   const exposed = await explainingWait(client.call("POST /v1/expose", request), json);
   if (!json && exposed.name !== null)
-    note(`weave: containers and other hosts can connect to this host as ${exposed.name}, if its firewall allows that`);
+    note(`weave: containers and other hosts can connect to this host as ${exposed.name}, if its firewall allows it`);
   if (!json && exposed.from.length > 0)
-    note(`weave: machines of ${exposed.from.join(", ")} can connect to containers through this host`);
+    note(`weave: machines in ${exposed.from.join(", ")} can connect to containers through this host`);
   if (!json) for (const warning of exposed.warnings) note(`weave: warning: ${warning}`);
   print({ json }, exposed, addressesText);
 }

@@ -30,7 +30,10 @@ export async function ps(
   const isMeant = ({ id, name }: Named) =>
     wanted.length === 0 || wanted.some((text) => id.startsWith(text) || name === text);
   if (!allHosts) return print({ json }, (await client.call("GET /v1/containers")).filter(isMeant), containersText);
-  const hosts = await withProgress("asking the hosts for their traffic", client.call("GET /v1/hosts/containers"));
+  const hosts = await withProgress(
+    "collecting traffic statistics from all hosts",
+    client.call("GET /v1/hosts/containers"),
+  );
   print(
     { json },
     hosts.map((host) => ({ ...host, containers: host.containers.filter(isMeant) })),
@@ -52,8 +55,8 @@ function containersText(containers: readonly ContainerView[]): string {
 }
 
 function egressText({ allowlists, mac }: ContainerView): string {
-  if (allowlists === undefined) return mac === null ? "-" : "no list";
-  return allowlists.map((list) => (list.scope === "container" ? "own list" : allowlistName(list))).join(", ");
+  if (allowlists === undefined) return mac === null ? "-" : "no allowlist";
+  return allowlists.map((list) => (list.scope === "container" ? "own allowlist" : allowlistName(list))).join(", ");
 }
 
 function meshText(hosts: readonly HostContainersView[]): string {

@@ -108,7 +108,7 @@ function rangeNote(range: PortRangeView): string {
   const rules = outcome.policies.flatMap(({ rule }) => rule ?? []);
   const denied = outcomesOf(range).filter(({ verdict }) => verdict === "denied").length;
   return [
-    outcome.translatedBy.length > 0 && `leads to ${placeText(outcome.server)}`,
+    outcome.translatedBy.length > 0 && `forwarded to ${placeText(outcome.server)}`,
     outcome.verdict === "unknown" ? `unknown (${outcome.reason})` : rules.length > 0 && `by ${rules.join(", ")}`,
     denied > 0 && `denied at ${denied} of ${outcomesOf(range).length} servers`,
   ]

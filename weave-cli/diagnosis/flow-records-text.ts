@@ -3,17 +3,17 @@ import type { WatchingHostView } from "../../api/policy-suggestion.ts";
 import { duration } from "../render.ts";
 
 const missingTexts = {
-  silent: " did not answer",
-  off: " counted no flows",
-  refused: " refused to answer, because this host is not accepted as an admin there",
+  silent: " did not respond",
+  off: " recorded no flows",
+  refused: " rejected the request, because this host is not recognized as an admin there",
 } as const;
 
-/** @example ["h1, h2 watched for 7d 0h", "h3 watched for 2h 5m"] */
+/** @example ["h1, h2 recorded flows for 7d 0h", "h3 recorded flows for 2h 5m"] */
 export function watchedLines(hosts: readonly WatchingHostView[]): readonly string[] {
   const answered = hosts.filter(({ state }) => state === "answered").toSorted((a, b) => b.watchedMs - a.watchedMs);
   return Array.from(
     Map.groupBy(answered, ({ watchedMs }) => duration(watchedMs)),
-    ([time, same]) => `${namesOf(same)} watched for ${time}`,
+    ([time, same]) => `${namesOf(same)} recorded flows for ${time}`,
   );
 }
 

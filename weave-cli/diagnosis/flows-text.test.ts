@@ -35,10 +35,10 @@ test.each([
   [{ scope: "host", name: "ci" }, ["on h2: weave egress add --network ci example.org"]],
   [{ scope: "mesh", name: "ci" }, ["weave egress add --network ci --mesh example.org"]],
   [{ entry: "[2001:db8::1]:80" }, ["on h2: weave egress add job '[2001:db8::1]:80'"]],
-  [{ state: "added", command: "reboot" }, ["the list of job allows example.org now"]],
+  [{ state: "added", command: "reboot" }, ["the allowlist of job now allows example.org"]],
   [
     { state: "gone" },
-    ["job was removed or renamed. If you create it again, add example.org to its label weave.egress"],
+    ["job was removed or renamed. If you create it again, add example.org to its weave.egress label"],
   ],
   [{ command: "reboot" }, ["on h2: weave egress add job example.org"]],
   [{ entry: "example.org;reboot" }, []],

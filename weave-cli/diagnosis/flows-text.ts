@@ -33,7 +33,9 @@ export function flowsText(view: FlowsView, selection: FlowFilters): string {
   const rows = [headOf(selection), ...flows.map((flow) => rowOf(flow, selection))];
   const shown = isFiltered ? rows : rows.map((row) => ({ ...row, cells: row.cells.slice(0, -1) }));
   const isWholePeriod = countedMs >= (selection.sinceMs ?? hourMs);
-  const period = isWholePeriod ? periodText(selection) : `since the router began to count ${duration(countedMs)} ago`;
+  const period = isWholePeriod
+    ? periodText(selection)
+    : `since the router started recording ${duration(countedMs)} ago`;
   const none = `this host's containers had no ${soughtText(selection)} ${period}`;
   return [
     ...(flows.length === 0 ? [none] : linesOf(shown)),
@@ -66,8 +68,8 @@ export function linesOf(rows: readonly Row[]): readonly string[] {
 
 /** Says which flows the view lacks. */
 export function lossLines({ omitted, missed }: FlowsView, { ends, denied }: FlowFilters): readonly string[] {
-  const which = denied ? "older ones" : "more with less traffic";
-  const remedy = ends.length === 0 ? ". For those of one container: weave flows NAME" : "";
+  const which = denied ? "older connections" : "more connections with less traffic";
+  const remedy = ends.length === 0 ? ". To see one container's connections, run weave flows NAME" : "";
   return [
     ...(omitted > 0 ? [`${omitted} ${which} are not shown${remedy}`] : []),
     ...(missed > 0 ? [`${missed} packets were not counted, because there were too many connections`] : []),
@@ -110,7 +112,7 @@ export function weekText({ hosts }: FlowRecordsView, selection: FlowFilters): st
   const head = { cells: ["FROM", "TO", "PORT", "ANSWERED", "FIRST", "LAST", "VERDICT"], remedies: [] };
   const list =
     rows.length === 0
-      ? [`no ${soughtText(selection)} are recorded ${periodText(selection)}`]
+      ? [`no ${soughtText(selection)} were recorded ${periodText(selection)}`]
       : linesOf([head, ...rows]);
   return [...list, ...watchedLines(hosts), ...gapLines(hosts), ...hintLines(recorded, selection)].join("\n");
 }
@@ -138,11 +140,11 @@ function remediesOf({ missing = [], remedy, port }: RecordedFlowView, otherHost?
   const lines = missing.map((item) => {
     const { scope, entry, state, command } = item;
     if (command !== undefined) return scope === "mesh" ? command : place + command;
-    if (state === "added") return `the list of ${allowlistName(item)} allows ${entry} now`;
-    if (scope === "mesh") return `the list of ${allowlistName(item)} no longer exists`;
+    if (state === "added") return `the allowlist of ${allowlistName(item)} now allows ${entry}`;
+    if (scope === "mesh") return `the allowlist of ${allowlistName(item)} no longer exists`;
     // A flow knows its container by name, so it loses a renamed one too.
     const fate = scope === "container" ? "removed or renamed" : "removed";
-    return `${allowlistName(item)} was ${fate}. If you create it again, add ${entry} to its label weave.egress`;
+    return `${allowlistName(item)} was ${fate}. If you create it again, add ${entry} to its weave.egress label`;
   });
   return isToDnsServer ? [warning, ...lines] : lines;
 }
@@ -150,7 +152,7 @@ function remediesOf({ missing = [], remedy, port }: RecordedFlowView, otherHost?
 function hintLines(flows: readonly RecordedFlowView[], { denied }: FlowFilters): readonly string[] {
   const lacking = flows.flatMap(({ missing = [] }) => missing.filter(({ state }) => state === "missing"));
   if (!denied) return lacking.length > 0 ? ["to see how to allow a denied connection, add --denied"] : [];
-  return lacking.some(({ scope }) => scope === "mesh") ? ["a command that contains --mesh must run on an admin"] : [];
+  return lacking.some(({ scope }) => scope === "mesh") ? ["commands with --mesh must be run on an admin host"] : [];
 }
 
 function periodText({ sinceMs = hourMs }: FlowFilters): string {

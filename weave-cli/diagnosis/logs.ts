@@ -81,7 +81,7 @@ export async function logFile(): Promise<string> {
   if (file !== null) return file;
   throw cliError(
     "LOG_UNREADABLE",
-    "the router logs to standard error, not to a file; see journalctl -u weave, its container's log or its terminal",
+    "the router logs to standard error, not to a file; check journalctl -u weave, the router's container log, or the terminal it runs in",
   );
 }
 

@@ -16,13 +16,13 @@ export async function map({ json = false }: { readonly json?: boolean }): Promis
 }
 
 export function linkText({ url, seconds }: MapLinkView): string {
-  return `${url}\nOpen this link in a browser within ${seconds / 60} minutes. It works once.`;
+  return `${url}\nOpen this link in a browser within ${seconds / 60} minutes. It can be used only once.`;
 }
 
 function tunnelText({ url }: MapLinkView): string {
   const { port } = new URL(url);
   const user = process.env["SUDO_USER"] ?? "root";
-  return `If the browser is on another machine, first run there: ssh -N -L ${port}:127.0.0.1:${port} ${user}@${hostname()}`;
+  return `If the browser is on another machine, first run this on that machine: ssh -N -L ${port}:127.0.0.1:${port} ${user}@${hostname()}`;
 }
 
 /**
@@ -32,5 +32,5 @@ function tunnelText({ url }: MapLinkView): string {
 export async function buildMap(): Promise<void> {
   if (!existsSync(`${installation}/prepare-clone.sh`)) return;
   if ((await runInForeground(`${installation}/weave`, ["--install", "map"])) === 0) return;
-  throw cliError("MAP_NOT_BUILT", "cannot build the map's page; see the messages above");
+  throw cliError("MAP_NOT_BUILT", "cannot build the map page; see the messages above");
 }

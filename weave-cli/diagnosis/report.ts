@@ -66,7 +66,10 @@ export async function report(file: string | undefined, { json = false }: { reado
     try {
       writePrivately(archive, readFileSync(packed));
     } catch (cause) {
-      throw cliError("SETUP_NOT_POSSIBLE", `cannot write the report: ${(cause as Error).message}. Name another file`);
+      throw cliError(
+        "SETUP_NOT_POSSIBLE",
+        `cannot write the report: ${(cause as Error).message}. Specify a different file`,
+      );
     }
   } finally {
     rmSync(directory, { recursive: true, force: true });

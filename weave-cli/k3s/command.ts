@@ -108,14 +108,16 @@ function readStored(): Stored | undefined {
   if (configuration === undefined) {
     if (!hasK3sStarted()) return undefined;
     throw notPossible(
-      "k3s has already run on this host with another network, and a cluster cannot change its range of pods. Remove k3s with its uninstall script first, or follow the guide from-flannel.md",
+      "k3s has already run on this host with a different network, and a cluster's pod range cannot be changed. Remove k3s with its uninstall script first, or follow docs/guides/from-flannel.md",
     );
   }
   try {
     return settingsIn(configuration, readText(files.manifests) ?? "");
   } catch (error) {
     const reason = (error as Error).message.split("\n")[0];
-    throw notPossible(`cannot read ${files.configuration} or ${files.manifests}: ${reason}. Undo your changes there`);
+    throw notPossible(
+      `cannot read ${files.configuration} or ${files.manifests}: ${reason}. Undo your changes to these files`,
+    );
   }
 }
 
@@ -129,11 +131,11 @@ function checkedAddress(given: string | undefined, stored: Stored | undefined): 
   if (address === undefined || parseIpv4(address) === undefined || /^(0|127)\./.test(address))
     throw invalidField(
       "address",
-      "name the IPv4 address at which all nodes reach this host: weave cluster k3s 203.0.113.1",
+      "specify the IPv4 address at which all nodes can reach this host, as in: weave cluster k3s 203.0.113.1",
     );
   if (stored && address !== stored.address && hasK3sStarted())
     note(
-      `weave: warning: the agents still dial ${stored.address}. Run the installers again, on this host and on each agent`,
+      `weave: warning: the agents still connect to ${stored.address}. Run the installers again, on this host and on each agent`,
     );
   return address;
 }
@@ -141,7 +143,7 @@ function checkedAddress(given: string | undefined, stored: Stored | undefined): 
 /** @throws NOT_A_MEMBER */
 function rangeOf({ ipam }: StatusView): string {
   if (ipam.range !== null) return ipam.range;
-  throw apiError("NOT_A_MEMBER", "this host is not a part of a mesh yet. weave status shows what it waits for");
+  throw apiError("NOT_A_MEMBER", "this host has not joined a mesh yet. Run weave status to see what it is waiting for");
 }
 
 /**
@@ -157,10 +159,10 @@ function knownCluster({ token, name }: K3sOptions, stored: Stored | undefined, m
   if (!cluster && token !== undefined)
     throw invalidField(
       "token",
-      "the token is cancelled or of another mesh, or its invitation has not reached this host. On an admin, run weave invite --cluster NAME",
+      "the token is for a different mesh, or its invitation was removed or has not reached this host yet. On an admin host, run weave invite --cluster NAME",
     );
   if (cluster && name !== undefined && name !== cluster)
-    throw invalidField("name", `the cluster has the name ${cluster}, which cannot change`);
+    throw invalidField("name", `the cluster is already named ${cluster}, and cannot be renamed`);
   return cluster ? { cluster, token: text } : undefined;
 }
 
@@ -177,9 +179,10 @@ function givenToken(value: string): string {
  */
 function assertMayServe(cluster: string, { ipam }: StatusView, own: MemberView | undefined): void {
   const refusal = (reason: string) => apiError("NODE_ROLE_REFUSED", `this host cannot be the server: ${reason}`);
-  if (ipam.mode === "routed") throw refusal("its mesh is routed, and a cluster in several sites needs a bridged one");
-  if (own?.cluster) throw refusal(`the cluster ${own.cluster} runs its router`);
-  if (own?.networks) throw refusal(`it is confined. On an admin, run weave host unconfine ${own.name}`);
+  if (ipam.mode === "routed")
+    throw refusal("its mesh is routed, and a cluster that spans several sites requires a bridged mesh");
+  if (own?.cluster) throw refusal(`its router is managed by cluster ${own.cluster}`);
+  if (own?.networks) throw refusal(`it is confined. On an admin host, run weave host unconfine ${own.name}`);
   if (own?.nodeRole && own.nodeRole.state !== "ended" && own.nodeRole.cluster !== cluster)
     throw refusal(
       `it is a node of ${own.nodeRole.cluster}. Use --name ${own.nodeRole.cluster}, or run weave cluster leave`,
@@ -218,7 +221,7 @@ async function ensureAuthority(): Promise<void> {
   const words = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 3650 -keyout - -out -".split(" ");
   const usage = ["-addext", "keyUsage=critical,digitalSignature,keyEncipherment,keyCertSign"];
   const { stdout } = await run("openssl", [...words, ...usage, "-subj", "/CN=k3s-server-ca"]).catch((cause: Error) => {
-    throw notPossible(`cannot make the CA of k3s: ${cause.message}. Install the package openssl`);
+    throw notPossible(`cannot create the k3s CA: ${cause.message}. Install the openssl package`);
   });
   const [key = "", certificate = ""] = stdout.split(/^(?=-----BEGIN CERTIFICATE)/m);
   write(files.authorityKey, key);
@@ -238,17 +241,17 @@ function assertMayInvite(
 ): void {
   const isTaken = hasInvitation(members, cluster);
   const invite = `weave invite --cluster ${cluster}${isTaken ? " --replace" : ""}`;
-  const giveToken = `give its current token with --token. If you have none, run ${invite} on an admin`;
+  const giveToken = `pass its current token with --token. If you do not have one, run ${invite} on an admin host`;
   const isCancelled = stored?.meshToken !== undefined && !replaceToken;
-  const situation = isCancelled ? "the token in k3s's manifests is cancelled" : "this host is not an admin";
+  const situation = isCancelled ? "the token in the k3s manifests is no longer valid" : "this host is not an admin";
   if (!members.admin && members.admission === "invitation")
-    throw apiError("NOT_AN_ADMIN", `${situation}. For the cluster ${cluster}, ${giveToken}`);
+    throw apiError("NOT_AN_ADMIN", `${situation}. For cluster ${cluster}, ${giveToken}`);
   if (isTaken && !replaceToken)
     throw apiError(
       "CLUSTER_NAME_TAKEN",
       isCancelled
-        ? `${situation}. Give the current one with --token, or use --replace-token`
-        : `the mesh has a cluster ${cluster} already. For a second cluster, choose another --name. If that cluster is this one, ${giveToken}`,
+        ? `${situation}. Pass the current token with --token, or use --replace-token`
+        : `the mesh already has a cluster named ${cluster}. To add a second cluster, choose a different --name. If this is the same cluster, ${giveToken}`,
     );
 }
 
@@ -274,7 +277,7 @@ function write(file: string, text: string): boolean {
 function warnOfUnpublishedImage(): void {
   if (/^image: weave:latest$/m.test(readFileSync(`${chartsDirectory}/weave/values.yaml`, "utf8")))
     note(
-      "weave: warning: this build is no release, so each node needs the image weave:latest. Name another with --image",
+      "weave: warning: this is not a release build, so each node needs the weave:latest image. To use a different image, pass --image",
     );
 }
 
@@ -286,12 +289,14 @@ interface Result {
 }
 
 function resultText({ cluster, approveCommand, commands, files: written }: Result, port: number, hasNewToken: boolean) {
-  const approval = approveCommand === null ? [] : [`On an admin, approve this host as a node:\n\n  ${approveCommand}`];
+  const approval =
+    approveCommand === null ? [] : [`On an admin host, approve this host as a node:\n\n  ${approveCommand}`];
   if (hasNewToken && hasK3sStarted())
-    return [`the cluster ${cluster} has a new token. Its controller uses it within two minutes`, ...approval].join(
-      "\n\n",
-    );
-  const server = `Open TCP port 6443, and TCP and UDP port ${port}. With ufw, also let the mesh reach the kubelet of each node:
+    return [
+      `cluster ${cluster} has a new token. Its controller will start using it within two minutes`,
+      ...approval,
+    ].join("\n\n");
+  const server = `Open TCP port 6443, and TCP and UDP port ${port}. With ufw, also allow traffic from the mesh to the kubelet on each node:
 
   ufw allow in on weave to any port 10250 proto tcp
 
@@ -299,11 +304,11 @@ Install the server on this host:
 
   ${commands.server}`;
   return [
-    `wrote ${written.join(" and ")} for the cluster ${cluster}`,
+    `wrote ${written.join(" and ")} for cluster ${cluster}`,
     ...approval,
     ...(hasK3sStarted() ? [] : [server]),
     `Install each agent. Keep this line secret, because it lets any machine join the cluster:\n\n  ${commands.agent}`,
-    `On an agent that is a host of the mesh already, first run: weave cluster join ${cluster}`,
+    `If an agent is already a member of the mesh, first run this on it: weave cluster join ${cluster}`,
   ].join("\n\n");
 }
 

@@ -22,11 +22,11 @@ const admissionRoundTrips = 8;
 const foundingMs = 2_500;
 const pollMs = 200;
 const firewallAdvice = [
-  "An admin must be running (for a token for one host, the admin that printed it), and a member must accept TCP and UDP at an address of the token.",
-  "Run weave doctor on that member: it finds a rule of its firewall. Check the provider's firewall too.",
-  "If all members are behind NATs, run `weave connect ADDRESS` on the admin, with the public address of this host.",
+  "An admin must be running (for a single-host token, the admin that created it), and a member must accept TCP and UDP at one of the token's addresses.",
+  "Run weave doctor on that member to look for a firewall rule that blocks them. Also check the provider's firewall.",
+  "If all members are behind NAT, run `weave connect ADDRESS` on the admin, with the public address of this host.",
   "If the hosts share a VPN such as Tailscale, it must be up on both and allow weave's port: see docs/guides/vpn.md.",
-  "If this network permits only HTTPS, see docs/guides/https.md.",
+  "If this network allows only HTTPS, see docs/guides/https.md.",
 ];
 
 /** Whether this host is still outside the mesh, because no admin has admitted it. */
@@ -41,7 +41,7 @@ export async function isOutsider({ router }: StatusView): Promise<boolean> {
  */
 export async function awaitAdmission(): Promise<StatusView> {
   const client = new WeaveClient();
-  note(`weave: joining the mesh, up to ${admissionSeconds} s`);
+  note(`weave: joining the mesh (waiting up to ${admissionSeconds} s)`);
   const began = performance.now();
   // Only the pauses count towards the limit, so a router that answers slowly on an overloaded host gets more time.
   for (let pausedMs = 0; ; pausedMs += await sleep(pollMs, pollMs)) {
@@ -60,12 +60,14 @@ export async function awaitAdmission(): Promise<StatusView> {
     const [noIpv4] = (await nat64Findings(await readIpv6Only(), unansweredAddresses(status))).filter(isProblemFinding);
     const advice = noIpv4 ? [`${noIpv4.what}.`, `To reach the mesh: ${noIpv4.next}.`] : firewallAdvice;
     const lines = [
-      "this host has not joined yet; the router keeps trying.",
+      "this host has not joined yet; the router will keep trying.",
       ...failingConnections(status).map(failureText),
       ...(refusing.length > 0 ? [wrongTokenText(refusing)] : []),
-      ...(refusing.length > 0 ? [`If the token is right, a member must answer at ${others.join(" or ")}.`] : []),
+      ...(refusing.length > 0
+        ? [`If the token is correct, a member must be reachable at ${others.join(" or ")}.`]
+        : []),
       ...(refusing.length > 0 || connections.some(failedAtTlsAddress) ? [] : advice),
-      "Then check here with weave status --wait 60s",
+      "Then check this host with weave status --wait 60s",
     ];
     throw cliError("LAUNCH_TIMEOUT", lines.join("\n"), { seconds: admissionSeconds });
   }
@@ -89,7 +91,7 @@ function tokenAddressesOf(connections: readonly ConnectionView[]): Record<"refus
 }
 
 function wrongTokenText(addresses: readonly string[]): string {
-  return `the token is refused at ${addresses.join(", ")} (wrong-password): the token is damaged, or is for another mesh than the one that answers there. Run \`weave invite\` on an admin host, then here \`weave join TOKEN\`.`;
+  return `the token was rejected at ${addresses.join(", ")} (wrong-password): either the token is damaged, or the host at that address belongs to a different mesh. Run \`weave invite\` on an admin host, then run \`weave join TOKEN\` on this host.`;
 }
 
 /**

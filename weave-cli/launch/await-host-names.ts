@@ -24,5 +24,5 @@ export async function awaitHostNames({ ipam, router }: StatusView): Promise<void
   const domain = storedValue("dns-domain") ?? defaultOf("dns-domain");
   for (const deadline = performance.now() + waitMs; performance.now() < deadline; await sleep(pollMs))
     if (resolvedSearches(domain) !== false) return;
-  note("weave: warning: this host's programs do not find containers by name yet. Run weave doctor");
+  note("weave: warning: programs on this host cannot resolve container names yet. Run weave doctor");
 }

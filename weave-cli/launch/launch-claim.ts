@@ -15,7 +15,7 @@ export function claimLaunch(paths: RunPaths): Disposable {
   if (claim !== undefined) return claim;
   throw new WeaveError(
     "ROUTER_ALREADY_RUNNING",
-    "another command is starting the router on this host; weave status shows the router once it is ready",
+    "another command is starting the router on this host; run weave status to see when it is ready",
     { socket: paths.socket },
   );
 }

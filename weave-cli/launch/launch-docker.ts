@@ -21,7 +21,7 @@ export async function awaitDockerNetwork(
   isJoining: boolean,
 ): Promise<{ readonly status: StatusView; readonly hasNetwork: boolean }> {
   if (!isDockerRunning()) return { status: started, hasNetwork: false };
-  note("weave: waiting for Docker's network weave");
+  note("weave: waiting for the weave network in Docker");
   const client = new WeaveClient();
   for (const deadline = performance.now() + 1_000 * waitSeconds; ; await sleep(pollMs)) {
     const [subnet, status] = await Promise.all([dockerNetworkSubnet(), client.call("GET /v1/status")]);
@@ -29,7 +29,7 @@ export async function awaitDockerNetwork(
     if (subnet !== undefined && subnet === wanted) return { status, hasNetwork: true };
     if (status.router.warnings.some((text) => text.startsWith("Docker "))) return { status, hasNetwork: false };
     if (performance.now() < deadline) continue;
-    note("weave: warning: Docker's network weave is not ready yet; the router keeps trying. See weave logs");
+    note("weave: warning: the weave network in Docker is not ready yet; the router will keep trying. See weave logs");
     return { status, hasNetwork: false };
   }
 }

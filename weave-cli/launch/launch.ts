@@ -144,7 +144,7 @@ async function isLaunched(running: StatusView, flags: Flags, peers: readonly str
   if (mayChooseAgain) return false;
   throw new WeaveError(
     "ROUTER_ALREADY_RUNNING",
-    "the router is already running, with other options or peers. Change them with weave set and weave connect, or run weave stop first",
+    "the router is already running with different options or peers. Change them with weave set and weave connect, or run weave stop first",
     { socket: runPaths(process.env).socket },
   );
 }
@@ -159,12 +159,12 @@ function assertMember({ excluded, fenced, admission }: StatusView["router"], isO
   if (fenced !== null)
     throw new WeaveError(
       "NOT_A_MEMBER",
-      `another host has this host's identity: ${fenced}. On the copy, run ${newIdentityRemedy}`,
+      `another host is using this host's identity: ${fenced}. On the copy, run ${newIdentityRemedy}`,
     );
   if (isOutside && admission === "invitation")
     throw new WeaveError(
       "NOT_A_MEMBER",
-      "the router is running, but this host has not joined its mesh yet. weave status shows why; weave join TOKEN tries another token",
+      "the router is running, but this host has not joined its mesh yet. Run weave status to see why, or weave join TOKEN to try a different token",
     );
 }
 
@@ -188,14 +188,14 @@ async function repeat(flags: Flags, json: boolean): Promise<void> {
   if (flags.get("join") === installedTokenFile) rmSync(installedTokenFile, { force: true });
   const isUnsupervised = hasLostSupervisor(runPaths(process.env));
   if (isUnsupervised) {
-    note("weave: restarting the router, because its supervisor has ended");
+    note("weave: restarting the router, because its supervisor has exited");
     await startRouter({ configuration: readSettings(), arguments: [] });
   }
   const { checks } = await new WeaveClient().call("GET /v1/ready");
   const bridge = checks.find(({ name }) => name === "bridge");
   if (bridge?.ok === false) throw new WeaveError("LAUNCH_FAILED", `the router is running, but ${bridge.detail}`);
   const changed = isUnsupervised || ((await isRouterUnit("active")) && (await startAtBoot(true)));
-  if (!changed && !json) note("weave: the router is running already with these options");
+  if (!changed && !json) note("weave: the router is already running with these options");
   await report(await awaitFounding(await new WeaveClient().call("GET /v1/status")), flags, json, changed);
 }
 
@@ -204,7 +204,7 @@ function assertNoAdminKeyIn(words: readonly unknown[]): void {
   if (words.some((word) => typeof word === "string" && word.startsWith(preparedAdminPrefix) && word.length > 255))
     throw invalidSetting(
       "join",
-      "other users of this host can read an admin's key on a command line. Name its file instead",
+      "an admin's key on the command line is visible to other users of this host. Pass the path of its file instead",
     );
 }
 
@@ -246,7 +246,7 @@ function assertSecretsInPlace(flags: Flags, configuration: string): void {
   if (process.env["WEAVE_PASSWORD"] && !parseConfigFile(configuration, configFile).settings.has("password-file"))
     throw invalidSetting(
       "WEAVE_PASSWORD",
-      "the router would not have this password after a reboot. Store it with `(umask 077; mkdir -p /etc/weave; printenv WEAVE_PASSWORD >/etc/weave/password)`, and add --password-file /etc/weave/password",
+      "this password would not persist across reboots. Store it with `(umask 077; mkdir -p /etc/weave; printenv WEAVE_PASSWORD >/etc/weave/password)`, and add --password-file /etc/weave/password",
     );
 }
 
@@ -258,7 +258,10 @@ function assertSecretsInPlace(flags: Flags, configuration: string): void {
 export function assertOneAdmissionOption(flags: Flags, configuration: string): void {
   const rival = chosenAdmissionOptions(flags).find((name) => name !== "join");
   if (flags.has("join") && rival !== undefined)
-    throw invalidSetting(`--${rival}`, "a token is for a mesh with invitations. Remove this flag");
+    throw invalidSetting(
+      `--${rival}`,
+      "this flag cannot be combined with a token, which is for a mesh that uses invitations. Remove the flag",
+    );
   if (flags.get("identity") !== "new") return;
   const { settings } = parseConfigFile(configuration, configFile);
   const token = flags.get("join") ?? settings.get("join")?.value;
@@ -266,7 +269,7 @@ export function assertOneAdmissionOption(flags: Flags, configuration: string): v
   if (hasToken || settings.get("open")?.value === "true" || settings.has("password-file")) return;
   throw invalidSetting(
     "--identity",
-    "a new identity needs a token, so nothing was deleted. Run `weave invite` on an admin, then here `weave join --identity new TOKEN`. In a mesh without invitations, add --password-file or --open",
+    "a new identity requires a token, so nothing was deleted. Run `weave invite` on an admin host, then run `weave join --identity new TOKEN` on this host. In a mesh without invitations, add --password-file or --open",
   );
 }
 
@@ -285,7 +288,7 @@ function withTokenInFile(flags: Flags): Flags {
 function becomeRouter(words: readonly string[]): never {
   const environment = { ...process.env, ...routerEnvironment, WEAVE_FOREGROUND: "1" };
   process.execve?.(process.execPath, [process.execPath, ...routerProgram("main"), ...words], environment);
-  throw new Error("this Node cannot replace its process");
+  throw new Error("this version of Node.js does not support process.execve");
 }
 
 function installPodmanPlugin(): void {
@@ -303,7 +306,7 @@ function installPodmanPlugin(): void {
  */
 async function awaitPortMapping(first: StatusView): Promise<StatusView> {
   const isPending = ({ router }: StatusView) => router.features[portMappingTexts.name] === portMappingTexts.pending;
-  if (isPending(first)) note("asking the home router for the port");
+  if (isPending(first)) note("asking the home router to forward the port");
   const deadline = performance.now() + 10_000;
   let status = first;
   while (isPending(status) && performance.now() < deadline) {
@@ -347,14 +350,14 @@ async function report(admitted: StatusView, flags: Flags, json: boolean, changed
   // An admin from `weave prepare` may still be waiting for the records of the other hosts.
   const isCatchingUp = admin && flags.has("join") && status.ipam.state === "confirming";
   const isWaiting = admission === "invitation" && own === undefined;
-  if (isWaiting) note("weave: warning: this host has not joined its mesh yet. weave status shows why");
+  if (isWaiting) note("weave: warning: this host has not joined its mesh yet. Run weave status to see why");
   print({ json }, { changed, ...status }, ({ router, ipam }) =>
     [
       `${router.name} is ${isWaiting || isCatchingUp || ipam.missing.length > 0 ? "running" : "ready"}, ${router.encryption ? "encrypted" : "not encrypted"}`,
       ...(isCatchingUp || ipam.missing.length > 0 ? [ipam.detail] : []),
       isSystemd()
-        ? "the router starts again at boot"
-        : "the router does not start at boot, because this host has no systemd. Run weave launch from a boot script",
+        ? "the router will start automatically at boot"
+        : "the router will not start at boot, because this host does not use systemd. Run weave launch from a boot script",
       "",
       ...((own && confinedSteps(own)) ?? nextSteps(admin && admission === "invitation", hasNetwork)),
     ].join("\n"),
@@ -367,7 +370,7 @@ function noteTakenName(wish: string, name: string, members: readonly MemberView[
   );
   if (isTaken && name.startsWith(`${wish}-`))
     note(
-      `weave: another host is called ${wish}, so this one is ${name}. To change that, run on an admin: weave host rename ${name} NAME`,
+      `weave: the name ${wish} is already taken, so this host is named ${name}. To rename it, run this on an admin host: weave host rename ${name} NAME`,
     );
 }
 
@@ -377,7 +380,7 @@ function nextSteps(mayInvite: boolean, hasNetwork: boolean): readonly string[] {
     hasNetwork
       ? "start a container:    docker run -d --network weave --name NAME IMAGE"
       : "connect a container:  weave attach CONTAINER",
-    ...(isDockerStopped() ? ["start Docker:         systemctl start docker (it is installed, but does not run)"] : []),
+    ...(isDockerStopped() ? ["start Docker:         systemctl start docker (it is installed, but not running)"] : []),
   ];
 }
 

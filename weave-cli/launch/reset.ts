@@ -32,7 +32,7 @@ export async function reset(options: { readonly json?: boolean; readonly force?:
   });
   const wasInMesh = running !== undefined || hasIdentity();
   if (!wasInMesh && !force)
-    return print({ json }, { changed: false }, () => "this host is in no mesh; --force removes leftovers");
+    return print({ json }, { changed: false }, () => "this host is not in a mesh; use --force to remove any leftovers");
   const losses = running && (await lossesOf(running));
   if (!force) assertHarmless(losses);
   const networks = await dockerNetworkNames();
@@ -43,7 +43,7 @@ export async function reset(options: { readonly json?: boolean; readonly force?:
   if (!wasRunning) await offline(["reset"]);
   const removed = [
     ...(wasInMesh ? ["this host's identity, interfaces and rules"] : []),
-    ...networks.map((name) => `Docker's network ${name}`),
+    ...networks.map((name) => `Docker network ${name}`),
     ...(isSystemd() ? await removeUnits() : []),
     ...(ownsMachine() ? unlinkPodmanPlugin() : []),
     ...(storeWithProxy(withoutSettings(readSettings())) ? [`the settings in ${configFile}`] : []),
@@ -57,11 +57,11 @@ export async function reset(options: { readonly json?: boolean; readonly force?:
       ...done.removed.map((what) => `removed ${what}`),
       ...(wasEnabled ? ["the router no longer starts at boot"] : []),
       ...(losses?.role === "the only admin"
-        ? ["the mesh has no admin now. If other hosts remain, run weave admin add on one"]
+        ? ["the mesh no longer has an admin. If other hosts remain, run weave admin add on one of them"]
         : []),
       running?.router.fenced
-        ? "the other host with this identity stays in the mesh, and recovers by itself"
-        : `other hosts still count this one as a member. If any remain, run on an admin: weave host rm ${running?.router.id ?? "HOST"}`,
+        ? "the other host with this identity stays in the mesh and will recover automatically"
+        : `any other hosts still list this host as a member. To remove it, run this on an admin host: weave host rm ${running?.router.id ?? "HOST"}`,
     ].join("\n"),
   );
 }
@@ -89,13 +89,13 @@ function assertHarmless(losses: Losses | undefined): void {
   if (losses === undefined)
     throw cliError(
       "ROUTER_NOT_RUNNING",
-      "no router runs, so this host cannot hand over its addresses, or check for containers and the admin role. Run weave launch first, or weave reset --force",
+      "the router is not running, so this host cannot hand over its addresses or check whether it has containers or is an admin. Run weave launch first, or weave reset --force",
     );
   const { containers, role } = losses;
   if (containers.length === 0 && role === null) return;
   const lines = [
     "nothing was reset, because this host is in use.",
-    ...(containers.length > 0 ? [`These containers would lose their network: ${containers.join(", ")}.`] : []),
+    ...(containers.length > 0 ? [`These containers would be disconnected: ${containers.join(", ")}.`] : []),
     ...(role === null ? [] : [`This host is ${role} of its mesh.`]),
     ...(role === "the only admin" ? ["To keep the mesh, first run weave admin add on another host."] : []),
     "To reset this host anyway, run weave reset --force",
@@ -116,7 +116,7 @@ async function assertDatapathHasEnded(): Promise<void> {
   if (!(await isServed(socket))) return;
   throw cliError(
     "RESET_INCOMPLETE",
-    `this host left the mesh, but its datapath process still runs. Find it with ss -xlp src ${socket} and kill it, or reboot`,
+    `this host left the mesh, but its datapath process is still running. Find it with ss -xlp src ${socket} and kill it, or reboot`,
     { socket },
   );
 }
@@ -127,9 +127,11 @@ async function assertDockerIsClean(): Promise<void> {
   if (left.length > 0)
     throw cliError(
       "RESET_INCOMPLETE",
-      `this host left the mesh, but Docker kept these networks: ${left.join(", ")}. Restart Docker, then run weave reset --force`,
+      `this host left the mesh, but Docker did not remove these networks: ${left.join(", ")}. Restart Docker, then run weave reset --force`,
     );
   await warnIfEgressBridgeRemains();
   if (ownsMachine() && hasDockerPlugin())
-    note("weave: warning: Docker does not answer, so its networks remain. Start it, then run weave reset --force");
+    note(
+      "weave: warning: Docker is not responding, so its networks were not removed. Start Docker, then run weave reset --force",
+    );
 }

@@ -55,7 +55,7 @@ export async function restartWith(orders: LaunchOrders, before: StatusView["rout
   if (!json) note("weave: restarting the router");
   const status = await startRouter(orders).catch(async (error: unknown) => {
     await startRouter({ configuration: readSettings(), arguments: [] });
-    if (!json) note("weave: the change failed, and the router runs with its previous settings");
+    if (!json) note("weave: the change failed, so the router is running with its previous settings");
     throw error;
   });
   await finishRestart(status, before);
@@ -88,6 +88,6 @@ async function isSupervised(): Promise<boolean> {
 function notRestartable(): WeaveError {
   return cliError(
     "SETUP_NOT_POSSIBLE",
-    "cannot restart a router without a supervisor. If it runs with --foreground, as in a lab or in Kubernetes, change its flags there. Otherwise run weave launch first",
+    "cannot restart a router without a supervisor. If it was started with --foreground, as in a lab or in Kubernetes, change its flags there. Otherwise run weave launch first",
   );
 }

@@ -17,7 +17,8 @@ import { flagsOf } from "./flags.ts";
 import { claimLaunch } from "./launch-claim.ts";
 import { assertRestartable, restartWith, runsInForeground } from "./restart.ts";
 
-const newMesh = "a mesh keeps the value with which it began. Run weave reset on all hosts, then launch a new mesh";
+const newMesh =
+  "this option cannot be changed after the mesh is created. Run weave reset on all hosts, then launch a new mesh";
 /** Options that cannot change on a host that is in a mesh, with the remedy. */
 const fixedInMesh = new Map([
   ["ipalloc-range", newMesh],
@@ -32,12 +33,13 @@ export async function set(words: readonly string[], options: Readonly<Record<str
   const flags = flagsOf(options);
   if (flags.size === 0) return list(json);
   const oneTime = oneTimeOptions.find((name) => flags.has(name));
-  if (oneTime !== undefined) throw invalidSetting(`--${oneTime}`, "this flag of weave launch is never stored");
+  if (oneTime !== undefined)
+    throw invalidSetting(`--${oneTime}`, "this flag applies only to weave launch, and is never stored");
   assertRoot("set");
   if (flags.size === 1 && flags.has("log-level") && (await runsInForeground())) {
     // Such a router cannot be restarted from here, and in Kubernetes its weave.conf is read-only.
     await applyLogLevel(flags.get("log-level"));
-    const text = "in effect until the router restarts; not stored, because the router runs with --foreground";
+    const text = "in effect until the router restarts; not stored, because the router is running with --foreground";
     return print({ json }, { changed: true, restarted: false }, () => text);
   }
   await change(flags, json);
@@ -77,14 +79,14 @@ async function change(changes: Map<string, string | undefined>, json: boolean): 
     }
   if (problem) {
     storeWithProxy(orders.configuration);
-    const text = `removed ${[...changes.keys()].join(", ")}, but the router cannot start with the other options: ${problem.message}`;
+    const text = `removed ${[...changes.keys()].join(", ")}, but the router cannot start with the remaining options: ${problem.message}`;
     throw new WeaveError(problem.code, text, problem.facts);
   }
   const wish = changes.get("name");
   if (running !== undefined && wish !== undefined && wish !== running.router.name)
     throw invalidSetting(
       "name",
-      `this host has joined. On an admin, run weave host rename ${running.router.id} ${wish}`,
+      `this host has already joined a mesh. To rename it, run this on an admin host: weave host rename ${running.router.id} ${wish}`,
     );
   if (running !== undefined) await assertRestartable();
   const isPending = running !== undefined && !(await routerRunsAs(orders));
@@ -98,7 +100,9 @@ async function change(changes: Map<string, string | undefined>, json: boolean): 
   if (!isStored && lastFailure()?.code === "CONFIG_INVALID") rmSync(paths.failure, { force: true });
   if (advice !== undefined && (running !== undefined || hasIdentity())) note(`weave: ${advice}`);
   print({ json }, { changed: isPending || !isStored, restarted }, () =>
-    running ? `stored in ${configFile}, and in effect` : `stored in ${configFile} for the next start of the router`,
+    running
+      ? `stored in ${configFile}, and in effect`
+      : `stored in ${configFile} (takes effect when the router next starts)`,
   );
 }
 
@@ -126,7 +130,7 @@ export function serviceRangeAdvice(before: string, after: string): string | unde
   const fallback = launchOptions.find(({ name }) => name === option)?.fallback;
   const rangeIn = (text: string) => storedValue(option, text) ?? fallback;
   if (rangeIn(before) === rangeIn(after)) return undefined;
-  return "all services get new addresses on this host. Restart the containers here that use services, because the old addresses stop working";
+  return "all services will get new addresses on this host, and the old ones will stop working. Restart any containers on this host that use services";
 }
 
 const peersRemedy = "use weave connect and weave forget to add or remove peers";
@@ -138,7 +142,7 @@ export function argumentsError(words: readonly string[]): WeaveError {
   if (/^peers\b/.test(first)) return invalidSetting(first, peersRemedy);
   const flags = settings.map(flagMeantBy);
   if (flags.every((flag) => flag !== undefined))
-    return invalidSetting(first, `options are flags. Run: weave set ${flags.join(" ")}`);
+    return invalidSetting(first, `options are set with flags. Run: weave set ${flags.join(" ")}`);
   return invalidSetting(
     first,
     "weave set takes only flags, such as --relay off or --no-dns, and a switch takes no value. See weave set --help-all",
@@ -163,9 +167,9 @@ function assertRemovable(name: string): void {
   if (name === "peers") throw invalidSetting(name, peersRemedy);
   // A stored option can be removed even if this release does not know it.
   if (storedValue(name) !== undefined) return;
-  if (name.includes("=")) throw invalidSetting(name, "weave unset takes only the names of options");
+  if (name.includes("=")) throw invalidSetting(name, "weave unset takes only option names");
   const positive = name.replace(/^no-/, "");
-  if (positive !== name && isSwitch(positive)) throw invalidSetting(name, `the option's name is ${positive}`);
+  if (positive !== name && isSwitch(positive)) throw invalidSetting(name, `the option is named ${positive}`);
   optionNamed(name, name);
 }
 

@@ -35,8 +35,10 @@ export async function stop(options: { readonly json?: boolean; readonly uninstal
   const withoutRouter = `the router was not running${hadDatapath ? "; stopped its datapath process" : ""}`;
   print(options, { changed: wasRunning || hadDatapath, startsAtBoot }, () =>
     [
-      wasRunning ? "stopped the router; weave launch starts it again" : withoutRouter,
-      startsAtBoot ? "it starts again at boot. To prevent that: systemctl disable weave" : "it does not start at boot",
+      wasRunning ? "stopped the router; run weave launch to start it again" : withoutRouter,
+      startsAtBoot
+        ? "it will start automatically at boot. To prevent that, run: systemctl disable weave"
+        : "it will not start at boot",
     ].join("\n"),
   );
 }
@@ -45,8 +47,8 @@ async function leaveDocker(): Promise<void> {
   for (const { id, name } of (await listDockerNetworks()) ?? []) {
     const containers = (await containersOn(id)).toSorted().join(", ");
     if (containers === "") continue;
-    note(`weave: disconnecting ${containers} from Docker's network ${name}`);
-    note(`weave: if you install weave again, create them again or run docker network connect ${name} CONTAINER`);
+    note(`weave: disconnecting ${containers} from Docker network ${name}`);
+    note(`weave: if you reinstall weave, recreate these containers or run docker network connect ${name} CONTAINER`);
   }
   await offline(["uninstall"]);
   await warnIfEgressBridgeRemains();
@@ -59,7 +61,7 @@ async function leaveDocker(): Promise<void> {
 export async function warnIfEgressBridgeRemains(): Promise<void> {
   if (!isDockerRunning() || !(await isEgressBridgeUnisolated())) return;
   note(
-    `weave: warning: without weave's rules, other containers, such as Swarm's, can reach each other on ${egressBridge}. Stop them and run docker network rm ${egressBridge}; Docker then creates it with its own isolation`,
+    `weave: warning: without weave's rules, other containers, such as Swarm's, can reach each other on ${egressBridge}. Stop them and run docker network rm ${egressBridge}; Docker will then recreate the network with its own isolation`,
   );
 }
 

@@ -38,9 +38,9 @@ async function assertIsThisHost(client: WeaveClient, host: string): Promise<void
   if (host === router.name) return;
   const member = findHost(host, members, ({ state }) => state !== "removed");
   if (member === undefined)
-    throw apiError("PEER_UNKNOWN", `unknown host ${host}; weave host ls lists the members`, { peer: host });
+    throw apiError("PEER_UNKNOWN", `unknown host ${host}; run weave host ls to list the members`, { peer: host });
   if (member.id !== router.id)
-    throw invalidField("host", `a host can only make itself an admin: run weave admin add on ${host}`);
+    throw invalidField("host", `a host can only make itself an admin; run weave admin add on ${host}`);
 }
 
 /**
@@ -51,7 +51,7 @@ export async function remove(hosts: readonly string[], options: PhraseOptions): 
   const client = new WeaveClient();
   const wasAdmin = (await client.call("GET /v1/members")).admin;
   const result = await becomeAdmin(client, hosts, options);
-  const outcome = `this host is ${wasAdmin ? "an admin" : "an admin now"}, and dismissed ${hosts.join(" ")}`;
+  const outcome = `demoted ${hosts.join(" ")}; this host is ${wasAdmin ? "an admin" : "now an admin"}`;
   const render = (members: MembersView) => `${outcome}\n\n${membersText(members)}\n\n${reviewAdvice}\n`;
   await printEnforced(client, options, { kinds: ["members"], except: hosts }, result, render);
   await warnIfAdminNode(client);
@@ -82,17 +82,17 @@ export async function rotate(options: OutputOptions): Promise<void> {
     options,
     { changed: true, ...key },
     ({ fingerprint }) =>
-      `this host is the only admin now. On every other host, run:\n\n  weave admin trust ${fingerprint}\n\nUntil then, a host trusts the old phrase and the old admins. Such hosts are listed by weave status, under Restrictions.\n\n${reviewAdvice}`,
+      `this host is now the only admin. On every other host, run:\n\n  weave admin trust ${fingerprint}\n\nUntil you do, each host still trusts the old phrase and the old admins. weave status lists these hosts under Restrictions.\n\n${reviewAdvice}`,
   );
   await warnIfAdminNode(client);
 }
 
 export async function trust(fingerprint: string, options: OutputOptions): Promise<void> {
   const client = new WeaveClient();
-  note("weave: waiting for the records of the new recovery key, up to 30 s");
+  note("weave: waiting up to 30 s for the new recovery key's records");
   const answer = await client.call("PUT /v1/members/recovery-key", { fingerprint });
   forgetPassword();
-  print(options, answer, () => "this host uses the new recovery key");
+  print(options, answer, () => "this host now uses the new recovery key");
   await warnIfAdminNode(client);
 }
 

@@ -12,7 +12,7 @@ export async function join(cluster: string, { json = false }: OutputOptions): Pr
   print({ json }, answer, ({ approveCommand }) =>
     approveCommand === null
       ? `this host is a node of ${cluster}`
-      : `this host asks to be a node of ${cluster}. On an admin, run:\n\n  ${approveCommand}`,
+      : `this host has requested to become a node of ${cluster}. To approve it, run this on an admin host:\n\n  ${approveCommand}`,
   );
 }
 
@@ -41,10 +41,10 @@ export async function revoke(host: string, cluster: string | undefined, options:
   const client = new WeaveClient();
   const role = (await memberOf(client, host))?.nodeRole;
   if (cluster !== undefined && role && role.cluster !== cluster)
-    throw invalidField("cluster", `${host} has joined the cluster ${role.cluster}, not ${cluster}`);
+    throw invalidField("cluster", `${host} has joined cluster ${role.cluster}, not ${cluster}`);
   const { changed } = await client.call("DELETE /v1/cluster/approvals/{host}", { host });
   await printEnforced(client, options, { kinds: ["members"] }, { changed, host }, () =>
-    changed ? `${host} is no longer a node. Remove its Node with kubectl delete node` : `${host} had no approval`,
+    changed ? `${host} is no longer a node. Remove its Node with kubectl delete node` : `${host} was not approved`,
   );
 }
 
@@ -52,7 +52,7 @@ export async function leave({ json = false }: OutputOptions): Promise<void> {
   const answer = await new WeaveClient().call("DELETE /v1/cluster/role");
   print({ json }, answer, ({ changed }) =>
     changed
-      ? "this host has left the cluster. If it was a node, its pods have no network now; remove it with kubectl delete node"
+      ? "this host has left the cluster. If it was a node, its pods have lost their network; remove the Node with kubectl delete node"
       : "this host has no node role",
   );
 }
@@ -61,9 +61,9 @@ export async function leave({ json = false }: OutputOptions): Promise<void> {
 export async function warnIfAdminNode(client: WeaveClient, host?: string): Promise<void> {
   const { name, state, nodeRole } = (await memberOf(client, host)) ?? {};
   if (state !== "admin" || nodeRole?.state !== "approved") return;
-  note(`weave: warning: ${name} is an admin of the mesh, and the admins of the cluster ${nodeRole.cluster} are root on each of its nodes.
-They, and all who may run a privileged pod, can now invite and eject hosts, change every policy, and read a recovery phrase that is still on that disk.
-To avoid that, run weave admin rotate on a host that is not a node, and then weave invite --cluster ${nodeRole.cluster} there for a new token.`);
+  note(`weave: warning: ${name} is an admin of the mesh, and the admins of cluster ${nodeRole.cluster} have root access to all of its nodes.
+They, and anyone who can run a privileged pod, can now invite and remove hosts, change any policy, and read the recovery phrase if it is still on that host's disk.
+To avoid that, run weave admin rotate on a host that is not a node, then run weave invite --cluster ${nodeRole.cluster} there to get a new token.`);
 }
 
 /** Finds a member by its name, id or key. Without `host`, returns this host's own entry. */

@@ -17,9 +17,9 @@ import { failureText } from "../status/connection-problems.ts";
 
 const firstAttemptMs = 5_000;
 const pollMs = 100;
-const joinAdvice = `A host joins a mesh with invitations by a token:
-  on an admin of the mesh that stays:  weave invite
-  on each host of the other mesh:      weave reset --force, then weave join TOKEN`;
+const joinAdvice = `This mesh uses invitations, so a host needs a token to join it:
+  on an admin of the mesh to keep:  weave invite
+  on each host in the other mesh:   weave reset --force, then weave join TOKEN`;
 
 export async function connect(
   peers: readonly string[],
@@ -37,7 +37,7 @@ export async function connect(
   );
 }
 
-const removalText = (target: string) => `removed the target ${target}`;
+const removalText = (target: string) => `removed target ${target}`;
 
 /** Runs `weave bootstrap`, which founds the mesh without waiting for the hosts that have not answered. */
 export async function bootstrap({ json = false }: { readonly json?: boolean }): Promise<void> {
@@ -46,9 +46,9 @@ export async function bootstrap({ json = false }: { readonly json?: boolean }): 
   const hasRing = (await client.call("GET /v1/status")).ipam.range !== null;
   const text = hasRing
     ? "this admin has stopped waiting. If the mesh has run before, check its members with weave host ls and its invitations with weave invite ls"
-    : "founded the mesh; the missing hosts join it when they connect";
+    : "bootstrapped the mesh; the missing hosts will join it when they connect";
   print({ json }, await client.call("POST /v1/found"), ({ changed }) =>
-    changed ? text : "the mesh is founded already",
+    changed ? text : "the mesh is already bootstrapped",
   );
 }
 
@@ -74,7 +74,7 @@ async function awaitFirstAttempts(targets: readonly string[], began: number): Pr
       const refused = ended.filter(({ state, reasonCode }) => state === "failed" && reasonCode !== "self");
       if (refused.length > 0) throw refusal(refused, status);
       const silent = open.filter((_, at) => rows[at]?.state !== "not-needed" && rows[at]?.reasonCode !== "self");
-      for (const { target } of silent) note(`weave: ${target} is not connected yet; the router keeps trying`);
+      for (const { target } of silent) note(`weave: ${target} is not connected yet; the router will keep trying`);
       return targets.filter((target) => !open.some((pending) => pending.target === target));
     }
     if (waitedMs > 1_000 && !hasNoted) note(`weave: connecting to ${open.map(({ target }) => target).join(", ")}`);
@@ -88,8 +88,8 @@ function refusal(refused: readonly ConnectionView[], { router, ipam }: StatusVie
   const lines = [
     ...refused.map((connection) => failureText({ ...connection, reasonAgeMs: null })),
     ...(isOtherKey && router.admission === "invitation" ? [joinAdvice] : []),
-    ...ipam.otherMeshes.map(({ advice }) => `To make one mesh of the two: ${advice}`),
-    `The router keeps trying until you run: weave forget ${remotes}`,
+    ...ipam.otherMeshes.map(({ advice }) => `To merge the two meshes: ${advice}`),
+    `The router will keep trying until you run: weave forget ${remotes}`,
   ];
   return cliError("CONNECT_REFUSED", lines.join("\n"), { targets: remotes });
 }
@@ -103,7 +103,7 @@ export async function forget(peers: readonly string[], options: { readonly json?
   print(options, done, ({ changed }) =>
     changed
       ? targets.map(removalText).join("\n")
-      : `this host does not connect to ${peers.join(" ")}; weave status targets lists its targets`,
+      : `this host is not configured to connect to ${peers.join(" ")}; run weave status targets to list its targets`,
   );
 }
 
@@ -157,9 +157,9 @@ export function targetsOf(
   const authors = sharedAddresses.filter(({ target }) => target === withPort(peer)).map(({ sharedBy }) => sharedBy);
   if (authors.includes(null)) return [peer];
   if (authors.length > 0)
-    throw new WeaveError("PEER_UNKNOWN", `${peer} was given on ${authors[0]}. Run this command there`, { peer });
+    throw new WeaveError("PEER_UNKNOWN", `${peer} was added on ${authors[0]}. Run this command there`, { peer });
   // If `peer` is a known host or an address but matches no target, its target was removed already, which is no error.
   // An unknown name, or an address that lacks the port of its target, is probably a typing mistake.
   if (host !== undefined || (/[.:]/.test(peer) && !known.some((target) => target.includes(`${peer}:`)))) return [];
-  throw new WeaveError("PEER_UNKNOWN", `no host or target is called ${peer}; see weave status targets`, { peer });
+  throw new WeaveError("PEER_UNKNOWN", `no host or target is named ${peer}; see weave status targets`, { peer });
 }

@@ -25,7 +25,7 @@ export async function rename(host: string, name: string, { json = false }: { rea
   // Print the warnings that the new name has caused: a policy may still deny the host by its former name.
   for (const warning of (await warningsNow()).difference(before)) note(escapeControls(`weave: warning: ${warning}`));
   print({ json }, { changed, host, name }, () =>
-    changed ? `${host} is now called ${name}` : `renamed nothing: a host is called ${name} already`,
+    changed ? `${host} is now named ${name}` : `nothing to rename: the host is already named ${name}`,
   );
 }
 
@@ -37,10 +37,10 @@ export async function trust(host: string, options: WaitOptions): Promise<void> {
     members.filter(({ state }) => state !== "removed"),
   );
   if (member === undefined)
-    throw apiError("PEER_UNKNOWN", `unknown host ${host}; weave host ls lists the members`, { peer: host });
+    throw apiError("PEER_UNKNOWN", `unknown host ${host}; run weave host ls to list the members`, { peer: host });
   const { key, name, id } = member;
   const { changed } = await client.call("PUT /v1/settings/trusted", { key, name });
-  const render = () => `the host ${id} is trusted as ${name}`;
+  const render = () => `host ${id} is trusted as ${name}`;
   await printEnforced(client, options, { kinds: ["policies"] }, { changed, host: name, key }, render);
 }
 
@@ -84,7 +84,7 @@ export async function accept(
   { json = false, all = false }: { readonly json?: boolean; readonly all?: boolean },
 ): Promise<void> {
   if (all === named.length > 0)
-    throw invalidField("networks", "name the networks that this host may use too, or use --all alone");
+    throw invalidField("networks", "specify either the additional networks that this host may use, or --all");
   const client = new WeaveClient();
   await assertNoHostIsNamed(client, named);
   const { changed } = await client.call("POST /v1/members/accept", { networks: all ? null : named });
@@ -113,7 +113,7 @@ async function assertNoHostIsNamed(client: WeaveClient, named: readonly string[]
   const command = unacceptedGrant(host)?.command ?? "weave network accept NETWORK";
   throw invalidField(
     "networks",
-    `${host.name} is a host, and only its own root can accept networks. Run there: ${command}`,
+    `${host.name} is a host, not a network, and only root on that host can accept networks for it. On that host, run: ${command}`,
   );
 }
 
@@ -144,7 +144,7 @@ function noteLostRoutes({ members }: MembersView, routes: readonly RouteView[]):
     );
     const next = successor
       ? `The gateway is now ${hostLabel(successor.host)}`
-      : `To keep it, run on another host in that network: weave route add ${network}${twoWay ? " --two-way" : ""}`;
-    note(escapeControls(`weave: the route to ${network} goes with ${hostLabel(host)}. ${next}`));
+      : `To keep the route, run this on another host in that network: weave route add ${network}${twoWay ? " --two-way" : ""}`;
+    note(escapeControls(`weave: removing ${hostLabel(host)} also removes its route to ${network}. ${next}`));
   }
 }

@@ -58,14 +58,14 @@ export async function invite(options: InviteOptions): Promise<void> {
     [
       ...(cluster === null
         ? [
-            `on the new host, run within ${options.expires === undefined ? `${defaultInvitation.hours}h` : duration(options.expires)}:\n\n  weave join ${token}\n`,
+            `on the new host, run this within ${options.expires === undefined ? `${defaultInvitation.hours}h` : duration(options.expires)}:\n\n  weave join ${token}\n`,
             `invitation ${id}, for ${(uses ?? 1) === 1 ? "one host" : `${uses} hosts`}${ephemeralSeconds === null ? "" : " at a time"}`,
           ]
         : [
             clusterSteps(token, ipam),
-            `invitation ${id}, for the cluster ${cluster}. Any admin adds its nodes. This host must be running to remove one`,
+            `invitation ${id}, for cluster ${cluster}. Any admin can add its nodes, but this host must be running to remove one`,
             ...(options.replace
-              ? ["its former token is cancelled, so no node joins until the cluster has this one"]
+              ? ["the previous token is no longer valid, so no node can join until the cluster has the new one"]
               : []),
           ]),
       ...(networks === null
@@ -74,7 +74,7 @@ export async function invite(options: InviteOptions): Promise<void> {
       ...(ephemeralSeconds === null
         ? []
         : [
-            `a host that is gone for ${duration(1_000 * ephemeralSeconds)} is ejected, and one that powers off leaves at once`,
+            `a host is removed after being offline for ${duration(1_000 * ephemeralSeconds)}, or immediately if it powers off`,
           ]),
     ].join("\n");
   if (options.replace) await printEnforced(client, options, cancellation, result, render);
@@ -83,23 +83,23 @@ export async function invite(options: InviteOptions): Promise<void> {
   if (invited.cluster !== null) await warnOfDenials(client, invited.cluster);
   const unmapped = router.warnings.find((text) => text.startsWith(portMappingTexts.failed));
   if (unmapped !== undefined) note(`weave: warning: ${unmapped}`);
-  const mapping = unmapped === undefined ? "run weave set --port-mapping" : "repair the port mapping";
+  const mapping = unmapped === undefined ? "run weave set --port-mapping" : "fix the port mapping";
   if (invited.omitted.length > 0 && !json)
     note(`
 weave: warning: the token has no room for ${invited.omitted.join(", ")}.
-If the new host reaches only such an address, make another token: weave invite --address ADDRESS`);
+If the new host can reach only an omitted address, create another token: weave invite --address ADDRESS`);
   if (!invited.privateOnly || json) return;
   // A VPN may lead to the user's other hosts, or only to a provider. The router cannot tell which.
   if (invited.vpns.length > 0)
     note(`
 weave: the new host can join through the VPN on ${invited.vpns.join(" or ")}, or from this host's LAN.
-The VPN must allow TCP and UDP port ${router.port} between the hosts. For details, and for hosts outside it, see docs/guides/vpn.md`);
+The VPN must allow TCP and UDP port ${router.port} between the hosts. For details, including how to add hosts outside the VPN, see docs/guides/vpn.md`);
   else
     note(`
 weave: warning: the token has no public IPv4 address, only ${invited.addresses.join(", ")}.
-A new host can join if it is in the network of one of these addresses. If it is in another network:
-  - if a member has a public address, make another token: weave invite --address ADDRESS
-  - if only the new host has one, make another token: weave invite --connect ADDRESS
+A new host can join if it is on the same network as one of these addresses. If it is on a different network:
+  - if a member has a public address, create another token: weave invite --address ADDRESS
+  - if only the new host has one, create another token: weave invite --connect ADDRESS
   - if no host has one, ${mapping}, then invite again
   - or connect both hosts with Tailscale or WireGuard, then invite again: see docs/guides/vpn.md`);
 }
@@ -113,7 +113,7 @@ export async function removeInvitations(ids: readonly string[], options: WaitOpt
   const client = new WeaveClient();
   const removal = await removeEach(ids, options, (id) => client.call("DELETE /v1/members/invitations/{id}", { id }));
   await printEnforced(client, options, cancellation, removal, ({ removed, absent }) =>
-    [...removed, ...absent].map((id) => `invitation ${id} is cancelled`).join("\n"),
+    [...removed, ...absent].map((id) => `removed invitation ${id}`).join("\n"),
   );
 }
 
@@ -124,16 +124,16 @@ export async function warnOfDenials(client: WeaveClient, cluster: string): Promi
   );
   if (denials.length > 0)
     note(`weave: warning: these Deny rules will match all pods of ${cluster}, whatever their labels: ${denials.join(", ")}.
-To allow pods, accept them in an earlier rule that selects the label weave.cluster=${cluster}`);
+To allow pods, add an earlier Accept rule that selects the weave.cluster=${cluster} label`);
 }
 
 function clusterSteps(token: string, { range, mode }: StatusView["ipam"]): string {
-  return `for k3s on a host of this mesh, run there, with that host's public address:
+  return `to set up k3s on a host in this mesh, run this on that host, with its public address:
 
   weave cluster k3s --token ${token} ADDRESS
 
-Any other cluster's pod range must be ${range} (kubeadm: --pod-network-cidr), and its Services must lie
-outside it (--service-cidr). Replace oci://CHART with a release's chart, or in a clone with
+For any other cluster, the pod range must be ${range} (kubeadm: --pod-network-cidr), and the Service range must be
+outside it (--service-cidr). Replace oci://CHART with a released chart or, in a Git clone, with
 "deploy/helm/weave --set image=IMAGE" (docs/guides/kubernetes.md), and run:
 
   kubectl create namespace weave
@@ -151,7 +151,7 @@ async function noteUnreached(client: WeaveClient, address: string): Promise<void
   const names = members.flatMap(({ name, state, reachable }) => (state === "removed" || reachable ? [] : [name]));
   if (names.length > 0)
     note(
-      `\nweave: this host does not reach ${names.join(", ")}. To connect them too, run there: weave connect ${address}`,
+      `\nweave: this host cannot reach ${names.join(", ")}. To connect those hosts too, run this on each of them: weave connect ${address}`,
     );
 }
 
@@ -183,7 +183,9 @@ export async function eject(named: readonly string[], options: EjectOptions): Pr
     return send().catch(async (error: WeaveError) => {
       if (error.code !== "HOST_IS_ADMIN") throw error;
       if (hasPhrase) {
-        note(`weave: ${peer} is an admin: ejecting it needs the recovery phrase, and leaves this host an admin`);
+        note(
+          `weave: ${peer} is an admin, so removing it requires the recovery phrase. This host will be an admin afterwards`,
+        );
         phrase ??= await readPhrase(options);
       }
       warnOfLosses(
@@ -201,7 +203,8 @@ export async function eject(named: readonly string[], options: EjectOptions): Pr
   for (const text of notes) note(text);
   if (before.admission !== "invitation")
     note(`weave: this does not lock ${hosts} out: ${lockOutAdvice[before.admission]}`);
-  if (keepToken && notes.length === 0) note("weave: there is no token to keep: it was for one host, or has ended");
+  if (keepToken && notes.length === 0)
+    note("weave: there is no token to keep: it was for a single host, or is no longer valid");
   const awaited = now ? await awaitedAbsentMembers(client, after) : [];
   if (awaited.length > 0) note(`weave: warning: ${takeoverWaitText(awaited)}`);
   const ejected = after.members.filter(
@@ -210,8 +213,8 @@ export async function eject(named: readonly string[], options: EjectOptions): Pr
   const hadAddresses = owners.some(({ id, addresses }) => addresses > 0 && ejected.some((host) => host.id === id));
   // An ejection may also cancel the host's invitation.
   await printEnforced(client, options, { kinds: ["members", "invitations"] }, removal, ({ changed }) => {
-    if (!changed) return `ejected ${hosts} already`;
-    return awaited.length > 0 ? `ejected ${hosts}` : ejectionText(hosts, now, hadAddresses);
+    if (!changed) return `already removed ${hosts}`;
+    return awaited.length > 0 ? `removed ${hosts}` : ejectionText(hosts, now, hadAddresses);
   });
 }
 
@@ -227,15 +230,15 @@ async function awaitedAbsentMembers(client: WeaveClient, { members }: MembersVie
 
 function ejectionText(hosts: string, now: boolean, hadAddresses: boolean): string {
   const undoAdvice = `If this was a mistake: weave host readmit ${hosts}`;
-  if (!hadAddresses) return `ejected ${hosts}. ${undoAdvice}`;
+  if (!hadAddresses) return `removed ${hosts}. ${undoAdvice}`;
   return now
-    ? `ejected ${hosts}. The addresses return to the mesh now`
-    : `ejected ${hosts}. The addresses return to the mesh when this router has run for another day. ${undoAdvice}`;
+    ? `removed ${hosts}. The addresses are being returned to the mesh now`
+    : `removed ${hosts}. The addresses will be returned to the mesh after this router has run for another day. ${undoAdvice}`;
 }
 
 const lockOutAdvice = {
-  password: "every host with the password can join. To replace the password with invitations, run weave admin rotate",
-  open: "every host that reaches an open mesh can join it",
+  password: "any host with the password can join. To replace the password with invitations, run weave admin rotate",
+  open: "any host that can reach an open mesh can join it",
 };
 
 /** Describes the effect of an ejection on the invitations. */
@@ -246,21 +249,21 @@ function tokenNotes(before: MembersView, after: MembersView): readonly string[] 
   const nodes = ejected.flatMap(({ name, cluster }) =>
     cluster === null
       ? []
-      : `weave: warning: ${name} is a node of the cluster ${cluster}, and returns with a new key while its Node exists. Run kubectl delete node there. To lock an invited cluster out, cancel its invitation. If you keep the Node, delete its pods, which lose their network but may stay ready: kubectl delete pods -A --field-selector spec.nodeName=NODE,spec.hostNetwork=false`,
+      : `weave: warning: ${name} is a node of cluster ${cluster}, and will rejoin with a new key as long as its Node exists. Run kubectl delete node in that cluster. To lock out an invited cluster, remove its invitation. If you keep the Node, delete its pods, which lose their network but may stay ready: kubectl delete pods -A --field-selector spec.nodeName=NODE,spec.hostNetwork=false`,
   );
   const invitations = before.invitations.flatMap(({ id, cluster }) => {
     if (cluster !== null || !ejected.some(({ invitation }) => invitation === id)) return [];
     return open.has(id)
-      ? `weave: warning: invitation ${id} stays valid. Its token admits anyone who has it, also an ejected host with a new key. To end this: weave invite rm ${id}`
-      : `weave: invitation ${id} is cancelled too. New hosts need a new token`;
+      ? `weave: warning: invitation ${id} is still valid. Anyone who has its token can join, even a removed host with a new key. To prevent this, run: weave invite rm ${id}`
+      : `weave: invitation ${id} was also removed. New hosts need a new token`;
   });
   return [...nodes, ...invitations];
 }
 
-export const reviewAdvice = `All admissions, ejections and policies stay. If an attacker had an admin's rights, check them:
-  weave host ls      correct with weave host rm and weave host readmit
-  weave invite ls    correct with weave invite rm
-  weave policy ls    correct with weave apply and weave policy rm`;
+export const reviewAdvice = `All admissions, removals and policies remain in effect. If an attacker had admin rights, review them:
+  weave host ls      fix with weave host rm and weave host readmit
+  weave invite ls    fix with weave invite rm
+  weave policy ls    fix with weave apply and weave policy rm`;
 
 export function warnOfLosses({ warnings }: { readonly warnings: readonly string[] }): void {
   for (const warning of warnings) note(`weave: warning: ${warning}`);
@@ -282,9 +285,9 @@ export async function readPhrase({ phraseFile: file }: PhraseOptions): Promise<s
   const isTerminal = process.stdin.isTTY === true;
   // The phrase stays invisible: `terminal` turns the echo off, and readline has no output stream to echo to.
   using lines = createInterface({ input: process.stdin, terminal: isTerminal });
-  if (isTerminal) note("recovery phrase (12 words; they are not shown):");
+  if (isTerminal) note("recovery phrase (12 words; input is hidden):");
   for await (const line of lines) if (line.trim() !== "") return line.trim();
-  throw apiError("RECOVERY_PHRASE_WRONG", "no recovery phrase was entered: type its 12 words, or use --phrase-file");
+  throw apiError("RECOVERY_PHRASE_WRONG", "no recovery phrase was entered; type its 12 words, or use --phrase-file");
 }
 
 type Terms = Pick<MemberView, "networks" | "ephemeralSeconds" | "cluster">;
@@ -313,7 +316,7 @@ function networksCell(networks: MemberView["networks"]): string {
 }
 
 export function invitationsText({ invitations }: Pick<MembersView, "invitations">): string {
-  if (invitations.length === 0) return "no invitations are open. To create one, run weave invite";
+  if (invitations.length === 0) return "there are no open invitations. To create one, run weave invite";
   const columns = termsColumns(invitations);
   const rows = invitations.map(({ id, by, uses, used, expires, ...terms }) => [
     id,
@@ -373,11 +376,11 @@ export function membersText({
   const waiting = members.flatMap((member) => (member.state === "removed" ? [] : (waitingText(member) ?? [])));
   if (waiting.length > 0) parts.push(waiting.join("\n"));
   if (admission !== "invitation")
-    return `${parts.join("\n\n")}\n\nevery host that ${admission === "open" ? "reaches this mesh" : "has the password"} can join, and becomes an admin when a command needs it`;
+    return `${parts.join("\n\n")}\n\nany host that ${admission === "open" ? "can reach this mesh" : "has the password"} can join, and becomes an admin when a command requires it`;
   parts.push(
     // Abbreviate the fingerprint: users paste this output into reports, and anyone who knows the whole fingerprint can
     // begin a handshake with the mesh.
-    `fingerprint of the recovery key: ${fingerprint?.slice(0, 8)}... (--json shows all of it)\n${admin ? "this host is an admin" : ageText(adminHeardMs)}`,
+    `recovery key fingerprint: ${fingerprint?.slice(0, 8)}... (use --json to see it in full)\n${admin ? "this host is an admin" : ageText(adminHeardMs)}`,
   );
   return parts.join("\n\n");
 }
@@ -397,7 +400,7 @@ function nodeRoleCell({ state, nodeRole }: Pick<MemberView, "state" | "nodeRole"
 function excessText({ id, uses, used }: MembersView["invitations"][number]): readonly string[] {
   if (used <= uses) return [];
   return [
-    `invitation ${id} has admitted ${used} hosts, ${used - uses} more than its limit, because admins could not reach each other. It admits no further host. To remove one: weave host rm --keep-token HOST`,
+    `invitation ${id} has admitted ${used} hosts, ${used - uses} more than its limit, because admins could not reach each other. It will not admit any more hosts. To remove one: weave host rm --keep-token HOST`,
   ];
 }
 
@@ -409,13 +412,13 @@ export function waitingText(member: MemberView): string | undefined {
   const waiting = unacceptedGrant(member);
   if (waiting === undefined) return undefined;
   const used = usableNetworks(member)?.join(", ") || "no network";
-  return `${member.name} joined for fewer networks, and uses ${used}. For ${waiting.networks}, its root must run there: ${waiting.command}`;
+  return `${member.name} has not accepted all of its networks, and currently uses ${used}. To accept ${waiting.networks}, run this as root on that host: ${waiting.command}`;
 }
 
 function ageText(adminHeardMs: number | null): string {
   if (adminHeardMs === 0) return "an admin is reachable";
-  const since = adminHeardMs === null ? "since the launch" : `for ${duration(adminHeardMs)}`;
-  return `no admin has been reachable ${since}: this list may be outdated`;
+  const since = adminHeardMs === null ? "since the router started" : `for ${duration(adminHeardMs)}`;
+  return `no admin has been reachable ${since}, so this list may be out of date`;
 }
 
 /**
@@ -433,7 +436,7 @@ export function showRecoveryPhrase({ router }: Pick<StatusView, "router">): void
   }
   const where = process.stderr.isTTY ? `recovery phrase:\n\n  ${phrase}` : `the recovery phrase is in ${file}`;
   note(
-    `\n${where}\n\nWrite it down. It makes another host an admin when this one is lost or stolen.\nThen delete ${file}\n`,
+    `\n${where}\n\nWrite it down. You need it to make another host an admin if this one is lost or stolen.\nThen delete ${file}\n`,
   );
 }
 

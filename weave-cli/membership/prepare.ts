@@ -55,14 +55,14 @@ export async function prepare(directory: string, admins: readonly string[], opti
     const count = `${workers.uses} workers${workers.ephemeralSeconds === null ? "" : " at a time"}`;
     const confinement = workers.networks === null ? "" : `, confined to ${workers.networks.join(", ")}`;
     const rows = [
-      ...prepared.map(({ file, name, address }) => [file, `the admin ${name}, at ${address}`]),
+      ...prepared.map(({ file, name, address }) => [file, `admin ${name}, at ${address}`]),
       [workers.file, `${count}, for ${duration(options.expires)}${confinement}`],
-      [phraseFile, "no machine: write it down, and delete the file"],
+      [phraseFile, "you: write down the phrase, then delete the file"],
     ];
     return `${table([["FILE", "FOR"], ...rows])}
 
-Copy each machine's file to /etc/weave/token with mode 0600, and run there: weave join /etc/weave/token
-Start the machines within a day. After that, a new mesh begins only when you run weave bootstrap on an admin.`;
+Copy each machine's file to /etc/weave/token with mode 0600, then run this on that machine: weave join /etc/weave/token
+Start the machines within a day. After that, a new mesh starts only when you run weave bootstrap on an admin host.`;
   });
 }
 

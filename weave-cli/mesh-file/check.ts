@@ -49,21 +49,24 @@ function checkNetworks(file: ReadFile, mesh: MeshState, prune: boolean): void {
   const known: { name: string; subnet: string | undefined }[] = isOnAdmin(mesh) ? [...staying] : [];
   for (const [name, { subnet }] of Object.entries(file.networks)) {
     const path = ["networks", name];
-    if (name === defaultNetworkName) throw file.errorAt(path, "the default network always exists. Leave it out");
+    if (name === defaultNetworkName)
+      throw file.errorAt(path, "the default network always exists. Remove it from the file");
     const twin = known.find((network) => network.name !== name && numberOf(network.name) === numberOf(name));
-    if (twin) throw file.errorAt(path, `would have the same number as ${twin.name}. Choose another name`);
+    if (twin) throw file.errorAt(path, `would have the same number as ${twin.name}. Choose a different name`);
     const refuse = (reason: string) => file.errorAt([...path, "subnet"], reason);
     if (subnet !== undefined) {
       if (!isPartOf(cidrOf(mesh.range), cidrOf(subnet)) || cidrOf(subnet).prefixLength > prefixLengthMax)
-        throw refuse(`must be a part of the mesh's range ${mesh.range}, /${prefixLengthMax} or larger`);
+        throw refuse(`must be within the mesh's range ${mesh.range}, and /${prefixLengthMax} or larger`);
       const present = known.find((network) => network.name === name);
       if (present !== undefined && present.subnet !== subnet)
-        throw refuse(`the network exists with the subnet ${present.subnet}. Use that, or run weave network rm ${name}`);
+        throw refuse(
+          `the network already exists with subnet ${present.subnet}. Use that subnet, or run weave network rm ${name}`,
+        );
       const rival = known.find(
         (network) =>
           network !== present && network.subnet && destinationsOverlap(cidrOf(network.subnet), cidrOf(subnet)),
       );
-      if (rival) throw refuse(`overlaps ${rival.subnet} of the network ${rival.name}`);
+      if (rival) throw refuse(`overlaps subnet ${rival.subnet} of network ${rival.name}`);
     }
     known.push({ name, subnet });
   }
@@ -82,8 +85,9 @@ function checkHostNetworks(file: ReadFile, mesh: MeshState, name: string, host: 
     const refuse = (reason: string) => file.errorAt(["hosts", name, ...path], reason);
     const exists = Object.hasOwn(file.networks, network) || mesh.networks.some((known) => known.name === network);
     // Report a missing network only on an admin, because a confined host does not see all networks.
-    if (!exists && isOnAdmin(mesh)) throw refuse(`there is no network ${network}. Add it to networks`);
-    if (granted?.includes(network) === false) throw refuse(`needs the network ${network}, which the confinement lacks`);
+    if (!exists && isOnAdmin(mesh)) throw refuse(`network ${network} does not exist. Add it under networks`);
+    if (granted?.includes(network) === false)
+      throw refuse(`requires network ${network}, which is not in the host's confinement`);
   }
   if (granted !== undefined && isOnAdmin(mesh) && findMember(file, mesh, name).member?.state === "admin")
     throw file.errorAt(
@@ -94,19 +98,19 @@ function checkHostNetworks(file: ReadFile, mesh: MeshState, name: string, host: 
 
 function checkRoutes(file: ReadFile, mesh: MeshState, name: string, { routes }: Host): void {
   if (Object.keys(routes).length > routesPerHostMax)
-    throw file.errorAt(["hosts", name, "routes"], `a host has at most ${routesPerHostMax} routes`);
+    throw file.errorAt(["hosts", name, "routes"], `a host can have at most ${routesPerHostMax} routes`);
   for (const [destination, { names }] of Object.entries(routes)) {
     const path = ["hosts", name, "routes", destination];
     if (overlapsRange(destination, mesh) && !isPartOf(cidrOf(mesh.range), cidrOf(destination)))
       throw file.errorAt(path, `contains the mesh's range ${mesh.range}. Use smaller networks`);
     if (Object.values(names).flat().length > routeNamesMax)
-      throw file.errorAt([...path, "names"], `a route has at most ${routeNamesMax} named addresses`);
+      throw file.errorAt([...path, "names"], `a route can have at most ${routeNamesMax} named addresses`);
     for (const [given, addresses] of Object.entries(names)) {
       const place = [...path, "names", given];
-      if (destination === "default") throw file.errorAt(place, "only a route to a LAN has names");
+      if (destination === "default") throw file.errorAt(place, "only a route to a LAN can have names");
       assertName(file, place, () => checkedName(given, mesh.domain));
       const outside = addresses.find((address) => !hasAddress(destination, address));
-      if (outside !== undefined) throw file.errorAt(place, `${outside} is not an address of ${destination}`);
+      if (outside !== undefined) throw file.errorAt(place, `${outside} is not within ${destination}`);
     }
   }
 }
@@ -118,18 +122,18 @@ function checkNames(file: ReadFile, mesh: MeshState, name: string, host: Host): 
     const whole = assertName(file, path, () =>
       addresses.length > 0 ? checkedName(given, mesh.domain) : wholeName(given, mesh),
     );
-    if (seen.has(whole)) throw file.errorAt(path, `${whole} is given twice`);
+    if (seen.has(whole)) throw file.errorAt(path, `${whole} is listed twice`);
     seen.add(whole);
     const inside = addresses.find((address) => hasAddress(mesh.range, address));
     if (inside !== undefined)
-      throw file.errorAt(path, `${inside} is in the mesh's range. Name a container with the label weave.name`);
+      throw file.errorAt(path, `${inside} is in the mesh's range. To name a container, use the weave.name label`);
   }
   for (const [network, { names }] of Object.entries(host.expose))
     for (const [at, given] of names.entries()) {
       const path = ["hosts", name, "expose", network, "names", at];
       const whole = assertName(file, path, () => checkedName(given, mesh.domain));
       if (whole.startsWith("*") && !seen.has(whole))
-        throw file.errorAt(path, `a wildcard needs an approval. Add "${given}": [] to the host's names`);
+        throw file.errorAt(path, `a wildcard requires approval. Add "${given}": [] to the host's names`);
     }
 }
 
@@ -137,7 +141,7 @@ function checkPorts(file: ReadFile, name: string, { publish }: Host): void {
   for (const [at, port] of publish.entries()) {
     const path = ["hosts", name, "publish", at];
     if (port.mayMove === (port.host !== undefined))
-      throw file.errorAt(path, "needs either host, with which the port stays, or mayMove: true");
+      throw file.errorAt(path, "requires either host, to pin the port to one host, or mayMove: true");
     if (port.host !== undefined && hostIn(file, port.host) === undefined)
       throw file.errorAt([...path, "host"], `the file has no host ${port.host}. Add "${port.host}: {}" to hosts`);
     const first = publish.find((candidate) => portsOverlap(candidate.ports.hostPorts, port.ports.hostPorts));
@@ -152,16 +156,17 @@ function checkPorts(file: ReadFile, name: string, { publish }: Host): void {
 /** The networks need not exist, because Compose may create them later. */
 function checkDiscovery(file: ReadFile, name: string, host: Host): void {
   if (Object.keys(host.discovery).length > servedNetworksMax)
-    throw file.errorAt(["hosts", name, "discovery"], `a host serves at most ${servedNetworksMax} networks`);
+    throw file.errorAt(["hosts", name, "discovery"], `a host can serve at most ${servedNetworksMax} networks`);
   for (const [network, { approve }] of Object.entries(host.discovery)) {
     const path = ["hosts", name, "discovery", network];
     const lacksNetwork = ({ confinement }: Host) => Array.isArray(confinement) && !confinement.includes(network);
-    if (lacksNetwork(host)) throw file.errorAt(path, `needs the network ${network}, which the confinement lacks`);
+    if (lacksNetwork(host))
+      throw file.errorAt(path, `requires network ${network}, which is not in the host's confinement`);
     for (const [at, other] of approve.entries()) {
       const refuse = (reason: string) => file.errorAt([...path, "approve", at], reason);
       const entry = hostIn(file, other);
       if (entry === undefined) throw refuse(`the file has no host ${other}. Add "${other}: {}" to hosts`);
-      if (lacksNetwork(entry[1])) throw refuse(`the confinement of ${other} lacks the network ${network}`);
+      if (lacksNetwork(entry[1])) throw refuse(`the confinement of ${other} does not include network ${network}`);
     }
   }
 }

@@ -51,7 +51,7 @@ export async function diff(options: Options): Promise<void> {
 
 export async function exportFile({ json = false }: OutputOptions): Promise<void> {
   const { file, text, leftOut } = await exportMesh(new WeaveClient());
-  for (const line of leftOut) note(escapeControls(`weave: warning: left out: ${line}`));
+  for (const line of leftOut) note(escapeControls(`weave: warning: omitted: ${line}`));
   print({ json }, file, () => text);
 }
 
@@ -85,7 +85,7 @@ async function applyMeshFile(client: WeaveClient, file: ReadFile, options: Optio
   const connections = await effect();
   const { published } = await client.call("GET /v1/published");
   const problems = published.flatMap(({ hostPorts, problem }) =>
-    problem ? `the published port ${hostPorts} ${problem}` : [],
+    problem ? `published port ${hostPorts} ${problem}` : [],
   );
   const result = resultOf({ ...plan, changes: plan.steps, connections, warnings: [...plan.warnings, ...problems] });
   const lines = plan.steps.length > 0 ? effectLines(connections, false) : ["Nothing to change on this host."];
@@ -99,7 +99,7 @@ async function applyMeshFile(client: WeaveClient, file: ReadFile, options: Optio
   const hosts = plan.untrusted.map(({ name }) => name).join(", ");
   throw cliError(
     "HOST_NOT_TRUSTED",
-    `nobody has trusted the key of ${hosts}. The file is applied, except for the withheld grants`,
+    `the key of ${hosts} is not trusted yet. The file was applied, except for the withheld grants`,
     {
       hosts,
     },
@@ -179,7 +179,7 @@ function noteWarnings({ warnings }: Pick<MeshFilePlan, "warnings">, options: Opt
 
 function untrustedText({ name, key, withheld }: UntrustedHost): readonly string[] {
   return [
-    `! ${name}: nobody has trusted the key of this host`,
+    `! ${name}: this host's key is not trusted yet`,
     ...withheld.map((setting) => `    withheld: ${setting}`),
     `  If ${name} in weave host ls is not your machine, remove it with weave host rm ${name}.`,
     `  If it is, run weave apply with --trust ${name}, or add this line to the host in the file:`,

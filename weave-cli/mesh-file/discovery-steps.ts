@@ -19,7 +19,9 @@ export function discoverySteps(planning: HostPlanning, { discovery }: HostSettin
     if (present !== undefined) return approvalSteps(planning, network, present.approved);
     const setting = `discovery on ${network}`;
     if (usableNetworks(member)?.includes(network) === false)
-      return [{ waitsFor: null, text: `${name}: ${setting} waits until ${name} may use the network ${network}` }];
+      return [
+        { waitsFor: null, text: `${name}: ${setting} is pending until ${name} is allowed to use network ${network}` },
+      ];
     const step = add(["discovery", network], setting, call("PUT /v1/discovery/{network}", { network }));
     return [step, ...approvalSteps(planning, network, [])];
   });
@@ -47,15 +49,16 @@ function approvalSteps(planning: HostPlanning, network: string, approved: readon
     });
   const added = named.flatMap(({ other, identity }): readonly (Step | Wait)[] => {
     const setting = settingOf(other);
-    const waits = (waitsFor: string | null, until: string) => [
-      { waitsFor, text: `${name}: ${setting} waits until ${until}` },
+    const waits = (waitsFor: string | null, why: string) => [
+      { waitsFor, text: `${name}: ${setting} is pending ${why}` },
     ];
-    if (identity.member === undefined) return waits(other, identity.reason);
+    if (identity.member === undefined) return waits(other, `because ${identity.reason}`);
     if (approved.includes(identity.member.key)) return [];
     const again = `Then run weave apply on ${name} again`;
-    if (!identity.isTrusted) return waits(null, `an admin trusts ${other}: weave apply --trust ${other}. ${again}`);
+    if (!identity.isTrusted)
+      return waits(null, `until an admin trusts ${other} with weave apply --trust ${other}. ${again}`);
     if (usableNetworks(identity.member)?.includes(network) === false)
-      return waits(null, `${other} may use the network ${network}. ${again}`);
+      return waits(null, `until ${other} is allowed to use network ${network}. ${again}`);
     const risk = identity.member.networks === null ? "" : ", which lets this confined host configure the proxy";
     return [
       add(

@@ -49,12 +49,12 @@ export function buildExport(mesh: MeshState): Exported {
   const settingsOf = ({ key }: MemberView) => (key === mesh.self ? mesh.own : mesh.others.get(key));
   const silent = members.flatMap((member) => (settingsOf(member) ? [] : member.name)).join(", ");
   if (silent !== "") {
-    const text = `cannot export the mesh: no valid answer from ${silent}. Start each of these hosts, or remove it with weave host rm`;
+    const text = `cannot export the mesh: no valid response from ${silent}. Start each of these hosts, or remove it with weave host rm`;
     throw cliError("EXPORT_INCOMPLETE", text, { hosts: silent });
   }
   const twin = members.find((member) => members.some((rival) => rival !== member && sameName(rival.name, member.name)));
   if (twin)
-    throw new WeaveError("PEER_AMBIGUOUS", `several hosts are called ${twin.name}. Run weave host rename`, {
+    throw new WeaveError("PEER_AMBIGUOUS", `several hosts are named ${twin.name}. Run weave host rename`, {
       peer: twin.name,
     });
 
@@ -82,7 +82,7 @@ export function buildExport(mesh: MeshState): Exported {
   const leftOut = entries.flatMap((entry) => entry.leftOut);
   for (const { name } of unapproved)
     leftOut.push(`${name}: its key, because no admin has run weave host trust ${name}`);
-  const text = [heading, ...leftOut.map((line) => commentOf(`Left out: ${line}`)), yamlOf(file)].join("\n");
+  const text = [heading, ...leftOut.map((line) => commentOf(`Omitted: ${line}`)), yamlOf(file)].join("\n");
   assertValid(text, mesh);
   return { file, text, leftOut };
 }
@@ -218,14 +218,14 @@ class HostExport {
     const entries = discovery.flatMap(({ network, approved }) => {
       const setting = `discovery on ${network}`;
       if (lacks(this.member, network))
-        return this.#leaveOut(setting, `the host may not use the network ${network}`) ?? [];
+        return this.#leaveOut(setting, `the host is not allowed to use network ${network}`) ?? [];
       const approve = approved.flatMap((key) => {
         const other = memberWith(this.#mesh, key);
         const approval = `approval of ${other?.name ?? key} for ${setting}`;
         // Another host may have taken a removed host's name, and applying the file would approve that one.
         if (other === undefined || other.state === "removed")
           return this.#leaveOut(approval, "that host was removed") ?? [];
-        if (lacks(other, network)) return this.#leaveOut(approval, "that host may not use the network") ?? [];
+        if (lacks(other, network)) return this.#leaveOut(approval, "that host is not allowed to use the network") ?? [];
         return other.name;
       });
       pushAll(this.targets, approve);
@@ -267,7 +267,7 @@ class HostExport {
     const isNamed = ({ name }: { readonly name: string }) => name === network;
     const mayUse = this.#mesh.networks.some(isNamed) && this.member.networks?.some(isNamed) !== false;
     if (mayUse) this.networks.push(network);
-    else this.#leaveOut(setting, `the host may not use the network ${network}`);
+    else this.#leaveOut(setting, `the host is not allowed to use network ${network}`);
     return mayUse;
   }
 

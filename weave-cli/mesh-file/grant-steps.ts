@@ -111,7 +111,7 @@ function approvalSteps(planning: HostPlanning): readonly (Step | Wait)[] {
       return [
         {
           waitsFor: null,
-          text: `${name}: ${grantText(grant, mesh)} waits until the file's confinement of ${name} has ${network}`,
+          text: `${name}: ${grantText(grant, mesh)} is pending until the confinement of ${name} in the file includes ${network}`,
         },
       ];
     }
@@ -153,7 +153,9 @@ const namesText = ({ names }: Grant, mesh: MeshState) => names.map((entry) => na
 export function grantText(grant: Grant, mesh: MeshState): string {
   switch (grant.kind) {
     case "route": {
-      const danger = overlapsRange(grant.id, mesh) ? " (the host can then send as every container in it)" : "";
+      const danger = overlapsRange(grant.id, mesh)
+        ? " (the host can then impersonate any container in that range)"
+        : "";
       return [`approval of the route ${grant.id}${danger}`, ...namesText(grant, mesh)].join(", ");
     }
     case "route-use":

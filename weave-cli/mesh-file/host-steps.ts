@@ -53,14 +53,14 @@ function waitForNetwork(
   const isCreated = memberWith(mesh, mesh.self)?.state === "admin" && Object.hasOwn(file.networks, network);
   const exists = isCreated || mesh.networks.some((known) => known.name === network);
   if (exists && usableNetworks(member)?.includes(network) !== false) return undefined;
-  return { waitsFor: null, text: `${name}: ${setting} waits until ${name} may use the network ${network}` };
+  return { waitsFor: null, text: `${name}: ${setting} is pending until ${name} is allowed to use network ${network}` };
 }
 
 /** Returns a `Wait` if the full DNS name `whole` still needs an admin's approval, and otherwise undefined. */
 function waitForApproval({ mesh, name, member }: HostPlanning, whole: string): Wait | undefined {
   const isApproved = mesh.grants.some(({ kind, host, id }) => kind === "name" && host === member.key && id === whole);
   if (isApproved || member.state === "admin") return undefined;
-  const text = `${name}: the name ${shortName(whole, mesh)} waits for an admin's approval. Then run weave apply on ${name} again`;
+  const text = `${name}: the name ${shortName(whole, mesh)} is waiting for an admin's approval. After that, run weave apply on ${name} again`;
   return { waitsFor: null, text };
 }
 
@@ -229,8 +229,8 @@ function targetOf(planning: HostPlanning, { host }: Port, setting: string): { ke
   if (sameName(host, name)) return { key: member.key };
   const identity = findMember(file, mesh, host);
   if (identity.member === undefined)
-    return { wait: { waitsFor: host, text: `${name}: ${setting} waits until ${identity.reason}` } };
+    return { wait: { waitsFor: host, text: `${name}: ${setting} is pending because ${identity.reason}` } };
   if (identity.isTrusted) return { key: identity.member.key };
-  const text = `${name}: ${setting} waits until an admin trusts ${host}: weave apply --trust ${host}. Then run weave apply on ${name} again`;
+  const text = `${name}: ${setting} is pending until an admin trusts ${host} with weave apply --trust ${host}. Then run weave apply on ${name} again`;
   return { key: identity.member.key, wait: { waitsFor: null, text } };
 }

@@ -29,9 +29,9 @@ test.each<[readonly string[], ApplyOptions, RegExp]>([
   [[`${mesh}\n---\n${manifest}`], {}, /a mesh file \(f1\) with policy manifests \(f1\)/],
   [[mesh, mesh], {}, /the mesh file f1 with f2\. Merge them/],
   [["other: 1", mesh], {}, /the mesh file f2 with f1/],
-  [[manifest], { prune: true }, /^--prune needs a mesh file.* weave policy rm/],
-  [[manifest], { trust: ["vps"] }, /^--trust needs a mesh file.* weave host trust/],
-  [["# nothing\n---\n"], { prune: true }, /no mesh file and no policy manifest in standard input/],
+  [[manifest], { prune: true }, /^--prune requires a mesh file.* weave policy rm/],
+  [[manifest], { trust: ["vps"] }, /^--trust requires a mesh file.* weave host trust/],
+  [["# nothing\n---\n"], { prune: true }, /no mesh file or policy manifest found in standard input/],
   [["kind: List\nitems: []"], {}, /no policy manifest/],
 ])("%j with %j is refused", (texts, options, message) => {
   expect(() => read(texts, options)).toThrow(

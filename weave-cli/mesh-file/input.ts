@@ -28,12 +28,12 @@ export function readApplyInput(
     .filter(({ kinds }) => kinds.length > 0);
   const [first] = files;
   // An empty file is often the output of a failed command, and would make --prune remove all policies.
-  if (first === undefined) throw refusal(`found no mesh file and no policy manifest in ${namesOf(paths)}`);
+  if (first === undefined) throw refusal(`no mesh file or policy manifest found in ${namesOf(paths)}`);
   const [meshFile, secondMeshFile] = files.filter(({ kinds }) => kinds.includes("mesh file"));
   const manifestFile = files.find(({ kinds }) => kinds.includes("manifest"));
   if (meshFile && manifestFile)
     throw refusal(
-      `cannot combine a mesh file (${meshFile.file}) with policy manifests (${manifestFile.file}). Move the manifests into the mesh file's list "policies", or apply them separately`,
+      `cannot combine a mesh file (${meshFile.file}) with policy manifests (${manifestFile.file}). Move the manifests into the mesh file's "policies" list, or apply them separately`,
     );
   if (meshFile && files.length > 1) {
     const other = secondMeshFile ?? files.find((file) => file !== meshFile);
@@ -44,12 +44,12 @@ export function readApplyInput(
 
   if (options.prune)
     throw refusal(
-      "--prune needs a mesh file, because manifests do not describe the whole mesh. To remove policies, run weave policy rm",
+      "--prune requires a mesh file, because manifests do not describe the whole mesh. To remove policies, run weave policy rm",
     );
   if (options.trust !== undefined)
-    throw refusal("--trust needs a mesh file. To trust a host that a policy names, run weave host trust HOST");
+    throw refusal("--trust requires a mesh file. To trust a host that a policy names, run weave host trust HOST");
   const manifests = files.flatMap(({ file, text }) => manifestsIn(file, text));
-  if (manifests.length === 0) throw refusal(`found no policy manifest in ${namesOf(paths)}`);
+  if (manifests.length === 0) throw refusal(`no policy manifest found in ${namesOf(paths)}`);
   return { manifests };
 }
 

@@ -88,7 +88,7 @@ const policy = (spec: string) =>
 
 test.each([
   ["", "f:1: the file is empty"],
-  ["hosts: {}\n---\nhosts: {}", "f:2: a mesh file has one YAML document"],
+  ["hosts: {}\n---\nhosts: {}", "f:2: a mesh file must be a single YAML document"],
   ["hosts:\n  vps: {}\n  vps: {}", "f:3: Map keys must be unique"],
   ["hosts:\n  vps: {}\n  VPS: {}", "f:3: hosts.VPS: has the same name or key as vps"],
   ["\nhosts: [vps]", "f:2: hosts: must be a mapping, not a list"],
@@ -98,7 +98,7 @@ test.each([
   ["hosts:\n  home:\n    confinement: [weave]", "f:3: hosts.home.confinement: cannot confine home: it is an admin"],
   [
     "hosts:\n  vps:\n    confinement: [weave]\n    expose:\n      shared: {}",
-    "f:5: hosts.vps.expose.shared: needs the network shared",
+    "f:5: hosts.vps.expose.shared: requires network shared",
   ],
   [
     "hosts:\n  vps:\n    routes:\n      192.168.5.1/24: {}",
@@ -119,13 +119,13 @@ test.each([
   ],
   [
     "networks:\n  shared:\n    subnet: 10.36.3.0/24",
-    "f:3: networks.shared.subnet: the network exists with the subnet 10.36.1.0/24",
+    "f:3: networks.shared.subnet: the network already exists with subnet 10.36.1.0/24",
   ],
-  ["networks:\n  other:\n    subnet: 10.36.2.0/25", "f:3: networks.other.subnet: overlaps 10.36.2.0/24"],
+  ["networks:\n  other:\n    subnet: 10.36.2.0/25", "f:3: networks.other.subnet: overlaps subnet 10.36.2.0/24"],
   [policy("podSelector: {}\n    ingress:\n    - from:"), "f:8: db: spec.ingress[0].from"],
   [
     policy("podSelector: {}\n    ingress:\n    - ports: [{ port: .inf }]"),
-    "f:8: policies[0].spec.ingress[0].ports[0].port: has a value that JSON cannot hold",
+    "f:8: policies[0].spec.ingress[0].ports[0].port: has a value that JSON cannot represent",
   ],
 ])("an error names its line: %j", (text, message) => expect(() => plan(text)).toThrow(message));
 
@@ -180,7 +180,7 @@ describe("a grant", () => {
     const text = `hosts: { vps: {}, home: { publish: [{ ports: 80, container: web, host: vps, masquerade: true }] } }\n${allowing("vps")}`;
     expect(plan(text)).toMatchObject({
       lines: ["add policy default/db"],
-      untrusted: [{ name: "vps", withheld: ["access by the policy at f:3"] }],
+      untrusted: [{ name: "vps", withheld: ["access granted by the policy at f:3"] }],
     });
     expect(plan(text, { trusted: [{ key: vps, name: "vps" }] })).toMatchObject({
       steps: { length: 2 },
@@ -193,7 +193,7 @@ describe("a grant", () => {
     const text = allowing("vps, nas");
     expect(plan(text)).toMatchObject({
       steps: [{ call: { request: { approveHosts: false } } }],
-      untrusted: [{ name: "vps", key: vps, withheld: ["access by the policy at f:2"] }],
+      untrusted: [{ name: "vps", key: vps, withheld: ["access granted by the policy at f:2"] }],
     });
     expect(plan(text, {}, false, ["vps"]).untrusted).toEqual([]);
     for (const flags of [[], ["vps"]])
@@ -262,7 +262,9 @@ describe("discovery", () => {
     expect(() => plan(`hosts: { ${home} }`)).toThrow(
       "hosts.home.discovery.shared.approve[0]: the file has no host vps",
     );
-    expect(() => plan(`hosts: { ${home}, vps: { confinement: [weave] } }`)).toThrow("the confinement of vps lacks");
+    expect(() => plan(`hosts: { ${home}, vps: { confinement: [weave] } }`)).toThrow(
+      "the confinement of vps does not include",
+    );
   });
 });
 
@@ -315,7 +317,7 @@ describe("a network's allowlist", () => {
 
   test("is written before its network is created, even if it is empty", () => {
     expect(plan("networks: { ci: { egress: [] } }").lines).toEqual([
-      "add allowlist of the network ci []",
+      "add allowlist of network ci []",
       "add network ci",
     ]);
   });
@@ -326,7 +328,7 @@ describe("a network's allowlist", () => {
     const { steps } = plan(file("[a.example, c.example]"), withList);
     expect(steps).toMatchObject([{ phase: "open" }]);
     expect(steps.flatMap(changeLines)).toEqual([
-      "~ allowlist of the network shared",
+      "~ allowlist of network shared",
       '    - egress: "b.example:443"',
       "    + egress: c.example",
     ]);
@@ -334,12 +336,12 @@ describe("a network's allowlist", () => {
 
   test("is written again after concurrent edits, and is not exported until then", () => {
     const disputed = { allowlists: [listOf("shared", ["a.example"], "admins differ")] };
-    expect(plan(file("[a.example]"), disputed).lines).toEqual(["change allowlist of the network shared"]);
+    expect(plan(file("[a.example]"), disputed).lines).toEqual(["change allowlist of network shared"]);
     expect(() => buildExport({ ...mesh, ...disputed, others: new Map([[vps, nothing]]) })).toThrow("admins differ");
   });
 
   test("is deleted only by --prune, and not while the removal of its network waits", () => {
-    const removal = "remove allowlist of the network shared";
+    const removal = "remove allowlist of network shared";
     expect(plan("networks: { shared: {} }", withList).lines).toEqual([]);
     expect(plan("networks: { shared: {} }", withList, true).lines).toEqual([removal]);
     expect(plan("version: 1", withList, true).lines).toEqual(["remove network shared", removal]);

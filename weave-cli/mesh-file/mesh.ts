@@ -36,7 +36,7 @@ export function hostIn(file: ReadFile, name: string): readonly [name: string, ho
 
 export type MemberMatch =
   | { readonly member: MemberView; readonly isTrusted: boolean }
-  /** `reason` completes the sentence "waits until ...". */
+  /** `reason` is a complete clause that can follow "because". It may end with a remedy. */
   | { readonly member: undefined; readonly reason: string };
 
 /**
@@ -51,12 +51,15 @@ export function findMember(file: ReadFile, mesh: MeshState, name: string): Membe
   if (withKey !== undefined)
     return {
       member: undefined,
-      reason: `the host with the key of ${name} has that name. It is called ${withKey.name}: run weave host rename, or correct the file`,
+      reason: `the key listed for ${name} belongs to host ${withKey.name}. Correct the file, or run weave host rename`,
     };
   const [member, ...namesakes] = activeMembers(mesh).filter((candidate) => sameName(candidate.name, name));
-  if (member === undefined) return { member, reason: `a host joins as ${name}` };
+  if (member === undefined) return { member, reason: `no host named ${name} has joined yet` };
   if (namesakes.length > 0)
-    return { member: undefined, reason: `only one host is called ${name}. Run weave host rename, or give its key` };
+    return {
+      member: undefined,
+      reason: `several hosts are named ${name}. Run weave host rename, or add the host's key to the file`,
+    };
   return { member, isTrusted: hasTrustedKey(mesh, member) || member.state === "admin" };
 }
 

@@ -43,10 +43,10 @@ async function readMesh(client: Client, others?: MeshState["others"]): Promise<M
   if (admission !== "invitation")
     throw cliError(
       "MESH_FILE_REFUSED",
-      "a mesh file needs a mesh with invitations. In a mesh with a password or --open, use the single commands",
+      "a mesh file requires a mesh that uses invitations. In a mesh with a password or --open, use the individual commands",
     );
   if (!members.some(({ key, state }) => key === settings.self && state !== "removed"))
-    throw apiError("NOT_A_MEMBER", "this host is not a member of a mesh. weave status shows why");
+    throw apiError("NOT_A_MEMBER", "this host is not a member of a mesh. Run weave status to see why");
   const mesh = { ...settings, members, others: others ?? new Map() };
   if (others !== undefined || !isOnAdmin(mesh)) return mesh;
   const answers = await client.call("GET /v1/settings/hosts");
@@ -90,7 +90,7 @@ export async function applyFile(
   const warnings: string[] = [];
   for (let round = 1; plan.steps.length > 0; round++) {
     if (round > roundsMax) {
-      const text = `${plan.steps[0]?.setting} differs again after it was applied. Check whether another admin applies another file`;
+      const text = `${plan.steps[0]?.setting} changed again after it was applied. Check whether another admin is applying a different file`;
       throw cliError("MESH_FILE_CONTESTED", text);
     }
     const sent = new Set<Call>();
@@ -137,7 +137,7 @@ async function run(
   } catch (error) {
     if (!(error instanceof WeaveError)) throw error;
     if (error.code === harmlessError) return [];
-    const text = `${file.placeOf(path)}: cannot ${action} the ${setting}: ${error.message}\nThe earlier steps are done. The next weave apply continues here`;
+    const text = `${file.placeOf(path)}: cannot ${action} the ${setting}: ${error.message}\nThe earlier steps were applied. Run weave apply again to continue from this step`;
     throw new WeaveError(error.code, text, error.facts);
   }
 }
@@ -154,5 +154,5 @@ export async function exportMesh(client: Client): Promise<Exported> {
   const mesh = await readMesh(client);
   if (isOnAdmin(mesh)) return buildExport(mesh);
   const admins = mesh.members.flatMap(({ name, state }) => (state === "admin" ? name : []));
-  throw apiError("NOT_AN_ADMIN", `only an admin can export the mesh. Run the command on ${admins.join(" or ")}`);
+  throw apiError("NOT_AN_ADMIN", `only an admin can export the mesh. Run this command on ${admins.join(" or ")}`);
 }

@@ -66,13 +66,13 @@ function trustSteps({ file, mesh }: Planning, trust: readonly string[]) {
   const named = namedHosts(file);
   return [...new Set(trust)].flatMap((text) => {
     const refuse = (reason: string) => cliError("HOST_NOT_TRUSTED", `cannot trust ${text}: ${reason}`, { hosts: text });
-    if (!isOnAdmin(mesh)) throw refuse("this host is not an admin. Use --trust on an admin");
+    if (!isOnAdmin(mesh)) throw refuse("this host is not an admin. Use --trust on an admin host");
     const name = activeMembers(mesh).find(({ key }) => key === text)?.name ?? text;
     if (name === text && /^[0-9a-f]{64}$/.test(text)) throw refuse("no member has this key");
-    if (!named.some((namedHost) => sameName(namedHost, name))) throw refuse(`the file does not name a host ${name}`);
+    if (!named.some((namedHost) => sameName(namedHost, name))) throw refuse(`the file does not mention host ${name}`);
     const identity = findMember(file, mesh, name);
-    if (identity.member === undefined) throw refuse(`wait until ${identity.reason}`);
-    if (name !== text && identity.member.key !== text) throw refuse(`the file has another key for ${name}`);
+    if (identity.member === undefined) throw refuse(identity.reason);
+    if (name !== text && identity.member.key !== text) throw refuse(`the file lists a different key for ${name}`);
     // Store the key even for an admin, or a host whose key is in the file. The host may stop being an admin,
     // and the key may be deleted from the file.
     if (hasTrustedKey(mesh, identity.member)) return [];
@@ -115,7 +115,7 @@ function missingGrants(planning: Planning): readonly Wait[] {
   const admins = planning.mesh.members.flatMap(({ name, state }) => (state === "admin" ? name : [])).join(" or ");
   return grantSteps(own).map((item) =>
     isStep(item)
-      ? { waitsFor: null, text: `${stepText(item)} waits for weave apply on ${admins || "an admin"}` }
+      ? { waitsFor: null, text: `${stepText(item)} is waiting for weave apply on ${admins || "an admin"}` }
       : item,
   );
 }
@@ -127,7 +127,7 @@ function adminsPart(planning: Planning) {
   for (const [name, host] of Object.entries(file.hosts)) {
     const identity = findMember(file, mesh, name);
     if (identity.member === undefined) {
-      items.push({ waitsFor: name, text: `${name}: its part waits until ${identity.reason}` });
+      items.push({ waitsFor: name, text: `${name}: its settings are pending because ${identity.reason}` });
       continue;
     }
     const forHost = { ...planning, name, host, member: identity.member };
@@ -149,7 +149,7 @@ function adminsPart(planning: Planning) {
     if (lacksApproval(mesh, identity.member))
       for (const [at, names] of namesByPolicy.entries())
         if (names.includes(identity.member.name))
-          withheld.push(`access by the policy at ${file.placeOf(["policies", at])}`);
+          withheld.push(`access granted by the policy at ${file.placeOf(["policies", at])}`);
     return withheld.length > 0 ? [{ name, key: identity.member.key, withheld }] : [];
   });
   return { items, untrusted };
@@ -159,10 +159,11 @@ function waitForHost(planning: HostPlanning): readonly Wait[] {
   const { mesh, name, member } = planning;
   const present = mesh.others.get(member.key);
   if (present === undefined) return [];
-  if (present === null) return [{ waitsFor: name, text: `${name}: it does not answer, so its own part is unknown` }];
+  if (present === null)
+    return [{ waitsFor: name, text: `${name}: the host is not responding, so its local settings are unknown` }];
   const command = `weave apply${planning.prune ? " --prune" : ""}`;
   return localSteps(planning, present).map((item) =>
-    isStep(item) ? { waitsFor: name, text: `${stepText(item)} waits for ${command} on ${name}` } : item,
+    isStep(item) ? { waitsFor: name, text: `${stepText(item)} is waiting for ${command} on ${name}` } : item,
   );
 }
 
@@ -174,7 +175,12 @@ function waitForHost(planning: HostPlanning): readonly Wait[] {
 function waitForLimit({ name, host, member }: HostPlanning): readonly Wait[] {
   const grant = host.confinement === undefined ? undefined : unacceptedGrant(member);
   if (grant === undefined) return [];
-  return [{ waitsFor: name, text: `${name}: the use of ${grant.networks} waits for its root to run ${grant.command}` }];
+  return [
+    {
+      waitsFor: name,
+      text: `${name}: access to ${grant.networks} is pending until root on that host runs ${grant.command}`,
+    },
+  ];
 }
 
 function warningsOf(planning: Planning): readonly string[] {
@@ -182,17 +188,17 @@ function warningsOf(planning: Planning): readonly string[] {
   if (!isOnAdmin(mesh))
     return ownPlanning(planning)
       ? []
-      : [`the file has no host ${memberWith(mesh, mesh.self)?.name}, so nothing in it is for this host`];
+      : [`the file has no host ${memberWith(mesh, mesh.self)?.name}, so nothing in it applies to this host`];
   const outdated = Object.entries(file.hosts).flatMap(([name, { key }]) => {
     const identity = findMember(file, mesh, name);
     if (key === undefined || identity.member === undefined || identity.member.key === key || !identity.isTrusted)
       return [];
-    return `${file.placeOf(["hosts", name, "key"])}: ${name} has a new key. Write it there: ${identity.member.key}`;
+    return `${file.placeOf(["hosts", name, "key"])}: ${name} has a new key. Update the file with: ${identity.member.key}`;
   });
   const unconfined = Object.entries(file.hosts).flatMap(([name, { confinement }]) => {
     const identity = findMember(file, mesh, name);
     if (!Array.isArray(confinement) || identity.member !== undefined) return [];
-    return `${file.placeOf(["hosts", name, "confinement"])}: this confinement has no effect until ${identity.reason} and you apply the file again`;
+    return `${file.placeOf(["hosts", name, "confinement"])}: this confinement has no effect yet, and you will need to apply the file again, because ${identity.reason}`;
   });
   return [...outdated, ...unconfined];
 }
@@ -213,5 +219,5 @@ function keysToStore({ file, mesh }: Planning): readonly string[] {
 }
 
 function stepText({ host, action, setting }: Step): string {
-  return `${host}: ${action === "remove" ? "the removal of the " : ""}${setting}`;
+  return `${host}: ${action === "remove" ? "removal of the " : ""}${setting}`;
 }

@@ -42,10 +42,13 @@ export function readMeshFile(name: string, text: string): ReadFile {
     cliError("MESH_FILE_INVALID", `${name}:${line}: ${reason}`, { file: name, line });
   const lineAt = (offset: number) => text.slice(0, offset).split("\n").length;
   const [document, second] = parseAllDocuments(text, { ...asKubectl, prettyErrors: false });
-  if (document === undefined) throw invalid(1, "the file is empty. weave export prints the present settings");
+  if (document === undefined) throw invalid(1, "the file is empty. Run weave export to print the current settings");
   refuseNewerVersion(name, text, document);
   if (second !== undefined)
-    throw invalid(lineAt(second.range[0]), "a mesh file has one YAML document. List the policies under policies");
+    throw invalid(
+      lineAt(second.range[0]),
+      'a mesh file must be a single YAML document. List policies under the "policies" key',
+    );
   const [error] = [...document.errors, ...document.warnings];
   if (error !== undefined) throw invalid(lineAt(error.pos[0]), error.message);
 
@@ -66,7 +69,7 @@ export function readMeshFile(name: string, text: string): ReadFile {
   if (!survivesJson(value))
     throw errorAt(
       pathOutsideJson(value),
-      "has a value that JSON cannot hold, such as .inf, a set, or an alias inside its own anchor",
+      "has a value that JSON cannot represent, such as .inf, a set, or an alias inside its own anchor",
     );
   const result = matchSchema(MeshFile, value);
   if ("problem" in result) {
@@ -98,7 +101,7 @@ export function refuseNewerVersion(name: string, text: string, document: Documen
   const version = document.get("version");
   if (typeof version !== "number" || !Number.isInteger(version) || version <= meshFileVersion) return;
   const line = lineOf(text, document.contents, "version");
-  const reason = `the mesh file has version ${version}, but this release of weave reads only version ${meshFileVersion}. Upgrade weave on this host`;
+  const reason = `the mesh file has version ${version}, but this version of weave supports only version ${meshFileVersion}. Upgrade weave on this host`;
   throw cliError("MESH_FILE_INVALID", `${name}:${line}: ${reason}`, { file: name, line });
 }
 

@@ -44,7 +44,7 @@ export function networkSteps({ file, mesh, prune }: Planning): readonly (Step | 
         path: ["networks"],
         call: request,
       };
-    const text = `the removal of the network ${name} waits until no host uses it or is confined to it: ${abridged(holders, hostsNamedMax)}`;
+    const text = `network ${name} cannot be removed while these hosts use it or are confined to it: ${abridged(holders, hostsNamedMax)}`;
     return { waitsFor: holders[0] ?? null, text };
   });
   // Create networks with a fixed subnet first. Otherwise the router could give that subnet to a network without one.

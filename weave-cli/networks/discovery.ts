@@ -30,13 +30,13 @@ export async function remove(networks: readonly string[], options: OutputOptions
     networks,
     options,
     (network) => client.call("DELETE /v1/discovery/{network}", { network }),
-    (network) => `this host does not serve ${network}; weave discovery ls lists the networks`,
+    (network) => `this host does not serve ${network}; run weave discovery ls to list the networks that it serves`,
   );
 }
 
 export async function approve(host: string, network: string, options: OutputOptions): Promise<void> {
   const answer = await new WeaveClient().call("PUT /v1/discovery/{network}/hosts/{host}", { network, host });
-  print(options, answer, ({ name, key }) => `this host lists the containers of ${name} on ${network} (key ${key})`);
+  print(options, answer, ({ name, key }) => `this host now lists ${name}'s containers on ${network} (key ${key})`);
   warn(options, answer.warnings);
 }
 
@@ -51,8 +51,8 @@ function warn({ json }: OutputOptions, warnings: readonly string[]): void {
 
 function setUpText({ network, directory }: DiscoveryView): string {
   return [
-    `Serving the containers of ${network} at ${directory}/docker.sock`,
-    "In the proxy's Compose file, replace the mount of Docker's socket with these lines:",
+    `Serving the containers on ${network} at ${directory}/docker.sock`,
+    "In the proxy's Compose file, replace the Docker socket mount with these lines:",
     "",
     "    volumes:",
     `      - ${directory}:${mountPoint}:ro`,
@@ -60,7 +60,7 @@ function setUpText({ network, directory }: DiscoveryView): string {
     `      DOCKER_HOST: unix://${mountPoint}/docker.sock`,
     "",
     `Traefik needs --providers.docker.endpoint=unix://${mountPoint}/docker.sock instead of the variable.`,
-    "Add the label weave.share-labels=true to each container that the proxy should see.",
+    "Add the weave.share-labels=true label to each container that the proxy should see.",
     `To list another host's containers too, run weave discovery approve HOST ${network}`,
   ].join("\n");
 }

@@ -56,7 +56,7 @@ export async function remove(
     options,
     (name) => client.call("DELETE /v1/names", { name, container, addresses: address }),
     (name) =>
-      `found no matching record of ${name} that was added on this host; weave dns ls shows the host of each name`,
+      `no matching record for ${name} was added on this host; run weave dns ls to see which host added each name`,
   );
 }
 
@@ -92,7 +92,7 @@ export async function lookup(name: string, { json = false, network }: LookupOpti
   const answer = network === undefined ? await resolved(name, view) : await onNetwork(name, network, view);
   if (!json) await noteServiceAddress(name, network);
   if (answer.addresses.length === 0)
-    throw apiError("NAME_UNKNOWN", `${name} has no address. weave dns ls lists the mesh's names`, { name });
+    throw apiError("NAME_UNKNOWN", `${name} has no address. Run weave dns ls to list mesh DNS names`, { name });
   print({ json }, answer, ({ addresses }) => addresses.join("\n"));
 }
 
@@ -102,7 +102,8 @@ async function noteServiceAddress(text: string, onNetwork = "weave"): Promise<vo
     (await new WeaveClient().call("GET /v1/services")).find(
       (service) => service.network === onNetwork && !service.retired && hasName(service, text),
     ) ?? {};
-  if (address) note(`${name} is a service: containers resolve it to ${address}, and hosts to its replicas`);
+  if (address)
+    note(`${name} is a service: containers resolve it to ${address}, while hosts resolve it to its replicas`);
 }
 
 /**
@@ -147,7 +148,7 @@ function namesText({ domain, listening, failures, upstream, names, approvals }: 
   const hasSeparate = names.some(({ network }) => network !== undefined);
   const headings = ["NAME", ...(hasSeparate ? ["NETWORK"] : []), "ADDRESSES", "CONTAINER", "HOST"];
   const short = (name: string) => (name.endsWith(`.${domain}`) ? name.slice(0, -domain.length - 1) : name);
-  const approved = approvals.map(({ name, host }) => [short(name), host.name || "(gone)"]);
+  const approved = approvals.map(({ name, host }) => [short(name), host.name || "(removed)"]);
   // Maps host and container id to the container's name. A stopped container is known only by its DNS names,
   // so the DNS name that is not an alias stands in for its name.
   const own = new Map([
@@ -167,11 +168,14 @@ function namesText({ domain, listening, failures, upstream, names, approvals }: 
     ],
   );
   return [
-    `names of ${domain} are ${where}; ${others}`,
+    `names in ${domain} are ${where}; ${others}`,
     ...Object.entries(failures).map(([address, reason]) => `  ! not served at ${address}: ${reason}`),
     ...(rows.length === 0 ? [] : ["", table([headings, ...rows])]),
     ...(names.some(({ service }) => service)
-      ? ["", "In containers, the name of a service resolves to its service address. weave service ls shows it."]
+      ? [
+          "",
+          "In containers, a service's name resolves to its service address. Run weave service ls to see these addresses.",
+        ]
       : []),
     ...(approved.length === 0 ? [] : ["", table([["APPROVED NAME", "HOST"], ...approved])]),
   ].join("\n");
@@ -206,7 +210,7 @@ function serversFrom(listening: readonly string[]): readonly string[] {
   if (listening.length > 0) return listening;
   throw cliError(
     "NAMES_NOT_SERVED",
-    "the DNS server of this host does not run: it was launched with --no-dns, or weave dns ls shows why",
+    "this host's DNS server is not running. Unless the router was launched with --no-dns, run weave dns ls to see why",
   );
 }
 
@@ -215,8 +219,8 @@ function noneOrFailure(error: NodeJS.ErrnoException & { readonly hostname?: stri
   if (error.code === "ENOTFOUND" || error.code === "ENODATA") return [];
   const reason =
     error.code === "ESERVFAIL" || error.code === "EREFUSED"
-      ? `${error.hostname} is not a name of the mesh, and no server of this host's /etc/resolv.conf answers for it`
-      : `the DNS server of this host does not answer: ${error.message}`;
+      ? `${error.hostname} is not a mesh name, and none of the DNS servers in this host's /etc/resolv.conf can resolve it`
+      : `this host's DNS server is not responding: ${error.message}`;
   throw cliError("NAMES_NOT_SERVED", reason, {}, error);
 }
 

@@ -61,6 +61,6 @@ function summaryOf({ name, dnsName, network, address, replicas }: ServiceView): 
 /** Returns a line for each running replica to which the service address does not lead. */
 export function unreadyNotes({ replicas }: MeantService): readonly string[] {
   return replicas.flatMap(({ name, state }) =>
-    state === "ready" ? [] : `  ! ${name} is ${state}, so the service address does not lead to it`,
+    state === "ready" ? [] : `  ! ${name} is ${state}, so the service address does not forward to it`,
   );
 }

@@ -17,7 +17,7 @@ interface Options extends WaitOptions {
 export async function add(name: string, ports: string, { json = false, network, masquerade, host, mayMove }: Options) {
   const answer = await new WeaveClient().call("PUT /v1/published", { name, ports, network, masquerade, host, mayMove });
   print({ json }, answer, (publication) => publishedText([publication]));
-  if (answer.problem) note(`weave: the port ${answer.hostPorts} does not work yet: it ${answer.problem}`);
+  if (answer.problem) note(`weave: port ${answer.hostPorts} is not working yet: it ${answer.problem}`);
 }
 
 export async function remove(ranges: readonly string[], options: Options): Promise<void> {
@@ -26,14 +26,14 @@ export async function remove(ranges: readonly string[], options: Options): Promi
     ranges,
     options,
     (ports) => client.call("DELETE /v1/published", { ports }),
-    (ports) => `this host does not publish ${ports}; weave publish ls lists the ports`,
+    (ports) => `this host does not publish ${ports}; run weave publish ls to list published ports`,
   );
 }
 
 export async function list(options: Options): Promise<void> {
   print(options, await new WeaveClient().call("GET /v1/published"), ({ published, approvals }) =>
     [
-      published.length > 0 ? publishedText(published) : "This host publishes no port.",
+      published.length > 0 ? publishedText(published) : "This host has no published ports.",
       ...approvals.map(
         (approval) => `${approval.host} may publish ${approval.ports} of ${approval.name} on ${approval.network}.`,
       ),
@@ -49,15 +49,15 @@ export async function approve(host: string, name: string, ports: string, { netwo
 export async function revoke(host: string, name: string, ports: string, { network, ...options }: Options) {
   const client = new WeaveClient();
   const answer = await client.call("DELETE /v1/published/approvals", { host, name, ports, network });
-  const text = `${host} has no approval to publish ${ports} of ${name}. A port stays open if ${name} runs on ${host} itself, or if it was published with --masquerade: close it with weave publish rm on ${host}`;
+  const text = `${host} is not approved to publish ${ports} of ${name}. A port stays open if ${name} runs on ${host} itself, or if it was published with --masquerade. To close it, run weave publish rm on ${host}`;
   await printEnforced(client, options, { kinds: ["ports"] }, answer, () => text);
 }
 
 function publishedText(published: readonly PublicationView[]): string {
   const rows = published.map((port) => [port.hostPorts, `${port.name}:${port.ports}`, port.host ?? "-", stateOf(port)]);
-  const warnings = published.flatMap(({ hostPorts, warning }) => (warning ? `The port ${hostPorts} ${warning}` : []));
+  const warnings = published.flatMap(({ hostPorts, warning }) => (warning ? `Port ${hostPorts} ${warning}` : []));
   const notes = published.flatMap(({ hostPorts, whyIpv4Only }) =>
-    whyIpv4Only ? `The port ${hostPorts} refuses IPv6 clients: ${whyIpv4Only}` : [],
+    whyIpv4Only ? `Port ${hostPorts} rejects IPv6 clients: ${whyIpv4Only}` : [],
   );
   return [table([["PORT", "CONTAINER", "HOST", "STATE"], ...rows]), ...warnings, ...notes].join("\n");
 }

@@ -20,10 +20,10 @@ export async function add(network: string, { json = false, twoWay = false }: Out
   print({ json }, route, () => `${route.network}: ${route.state}`);
   if (!json) noteIfPublic(route.network);
   if (route.state !== "unapproved" || json) return;
-  note("weave: other hosts use the route after an admin has approved it. Run this on an admin:");
+  note("weave: other hosts will use the route once an admin approves it. Run this on an admin host:");
   const { members } = await new WeaveClient().call("GET /v1/members");
   note(`  weave route approve ${hostArgument(route.host, members)} ${route.network}`);
-  if (route.network !== "default") note("To name a machine of that network too, add --name NAME=ADDRESS");
+  if (route.network !== "default") note("To also name a machine in that network, add --name NAME=ADDRESS");
 }
 
 export async function remove(networks: readonly string[], options: OutputOptions): Promise<void> {
@@ -32,7 +32,7 @@ export async function remove(networks: readonly string[], options: OutputOptions
     networks,
     options,
     (network) => client.call("DELETE /v1/routes", { network }),
-    (network) => `this host does not announce ${network}; weave route ls lists the routes`,
+    (network) => `this host does not announce ${network}; run weave route ls to list routes`,
   );
 }
 
@@ -88,7 +88,7 @@ async function noteAcceptance(client: WeaveClient, network: string, user: string
     return outer && cidr && outer.prefixLength <= cidr.prefixLength && cidrContains(outer, cidr.address);
   });
   note(
-    `weave: ${user} joined for some networks only. Its own programs use the route after its root has run there: weave route accept ${whole?.network ?? network}`,
+    `weave: ${user} is limited to certain networks. To let its own programs use the route, run this as root on that host: weave route accept ${whole?.network ?? network}`,
   );
 }
 
@@ -96,18 +96,18 @@ function noteIfPublic(network: string): void {
   const cidr = parseCidr(network);
   if (cidr === undefined || cidr.prefixLength === 0 || isPrivateNetwork(cidr)) return;
   note(
-    `weave: ${network} has public addresses. Another host's own programs use the route after its root has run there: weave route accept ${network}`,
+    `weave: ${network} has public addresses. To let another host's own programs use the route, run this as root on that host: weave route accept ${network}`,
   );
 }
 
 export async function accept(network: string, options: OutputOptions): Promise<void> {
   const answer = await new WeaveClient().call("PUT /v1/routes/accepted", { network });
-  print(options, answer, () => `this host accepts the routes within ${network}`);
+  print(options, answer, () => `this host accepts routes within ${network}`);
 }
 
 export async function decline(network: string, options: OutputOptions): Promise<void> {
   const answer = await new WeaveClient().call("DELETE /v1/routes/accepted", { network });
-  const text = `no acceptance within ${network} remains. Routes that need none stay in use; weave route ls shows them`;
+  const text = `this host no longer accepts routes within ${network}. Routes that do not need to be accepted stay in use; run weave route ls to list them`;
   print(options, answer, () => text);
 }
 
@@ -118,9 +118,10 @@ export async function decline(network: string, options: OutputOptions): Promise<
 function machineIn(network: string, text: string): { readonly name: string; readonly address: string } {
   const [name = "", address = ""] = text.split("=");
   const prefix = parsePrefix(network);
-  if (prefix === undefined) throw invalidField("name", `--name needs a network such as 192.168.5.0/24, not ${network}`);
+  if (prefix === undefined)
+    throw invalidField("name", `--name requires a network such as 192.168.5.0/24, not ${network}`);
   if (name !== "" && isIp(address) && prefixContains(prefix, address)) return { name, address };
-  throw invalidField("name", `--name ${text} is not valid. Use NAME=ADDRESS, with an address of ${network}`);
+  throw invalidField("name", `--name ${text} is not valid. Use NAME=ADDRESS, with an address in ${network}`);
 }
 
 export async function revoke(
@@ -148,6 +149,6 @@ export async function list({ json = false, bird = false }: OutputOptions & { bir
  */
 function birdText({ exported }: RoutesView): string {
   const routes = exported.map((block) => `  route ${block} via "${overlayBridge}";`);
-  const hint = "  # No routes: this host owns no addresses, or has no route of weave route add --two-way.";
+  const hint = "  # No routes: this host owns no addresses, or has no route added with weave route add --two-way.";
   return ["protocol static weave {", "  ipv4;", ...(routes.length > 0 ? routes : [hint]), "}"].join("\n");
 }

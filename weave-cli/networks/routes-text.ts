@@ -26,7 +26,7 @@ export function routesText(
         `${label(host)} does not announce ${network}, but its approval names ${namesText(names)}.`,
     ),
     ...uses.map(({ host, network }) => `${label(host)} may use the route to ${network}.`),
-    ...(accepted.length > 0 ? [`This host accepts the routes within ${accepted.join(", ")}.`] : []),
+    ...(accepted.length > 0 ? [`This host accepts routes within ${accepted.join(", ")}.`] : []),
     ...(exported.length > 0 ? [`Two-way networks reach ${exported.join(", ")} through this host.`] : []),
     ...(direct === undefined ? [] : [`Routes between hosts: ${direct}.`]),
     ...(tunnels.length > 0 ? [table(tunnels, "  ")] : []),
@@ -37,7 +37,7 @@ export function routesText(
  * Explains why this host's root must accept a route, and gives the command. Returns null if no acceptance is missing.
  */
 function unacceptedText({ network, unaccepted }: RouteView): string | null {
-  return unaccepted && `${unacceptedReasons[unaccepted]}. To agree, run weave route accept ${network}`;
+  return unaccepted && `${unacceptedReasons[unaccepted]}. To use it anyway, run weave route accept ${network}`;
 }
 
 function namesText(names: RouteView["names"]): string {
@@ -79,7 +79,7 @@ export function directRoutesText({ peers }: DatapathView): string | undefined {
   const leftOut = fastPaths.filter(({ state }) => state !== "in-use");
   const reasons = leftOut.slice(0, hostsShown).map(({ host, why }) => `not ${host}: ${why}`);
   const more = leftOut.length - hostsShown;
-  if (more > 0) reasons.push(`nor ${more} more, see weave status datapath`);
+  if (more > 0) reasons.push(`and ${more} more (see weave status datapath)`);
   const tunnelled = (["ipip", "vxlan"] as const).flatMap((tunnel) => {
     const count = fastPaths.filter(({ carrier }) => carrier === tunnel).length;
     return count === 0 ? [] : [`, ${count} by ${carrierNames[tunnel]}`];

@@ -15,5 +15,5 @@ export function resolveOutside(name: string): Promise<readonly string[]> {
 }
 
 export function unknownServiceText(name: string): string {
-  return `cannot resolve ${name}. Check the name, and the cluster's offer in weave route ls. On a node, use the Service's address`;
+  return `cannot resolve ${name}. Check the name, and run weave route ls to see whether the cluster offers its Services. On a node, use the Service's address`;
 }

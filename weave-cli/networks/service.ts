@@ -31,5 +31,5 @@ async function servicesOn(network: string | undefined): Promise<readonly Service
   const services = all.filter((service) => service.network === network);
   if (services.length > 0 || (await client.call("GET /v1/networks")).some(({ name }) => name === network))
     return services;
-  throw apiError("NETWORK_UNKNOWN", `unknown network "${network}". weave network ls lists the networks`, { network });
+  throw apiError("NETWORK_UNKNOWN", `unknown network "${network}". Run weave network ls to list networks`, { network });
 }

@@ -49,7 +49,7 @@ shop-web-3  vps     -          stopped`);
 test("a service is found by either name, and an error says what to type instead", () => {
   expect([findService([removed, web], "Web"), findService([removed], "web.weave.internal.")]).toEqual([web, removed]);
   expect(() => findService([web], "wbe")).toThrow('unknown service "wbe"; did you mean "web"?');
-  expect(() => findService([web], "db")).toThrow('unknown service "db". weave service ls lists');
+  expect(() => findService([web], "db")).toThrow('unknown service "db". Run weave service ls to list');
   expect(() => findService([web, { ...web, network: "shop" }], "web")).toThrow(
     "weave, shop. Choose one with --network",
   );

@@ -6,7 +6,7 @@ import { table } from "../render.ts";
 import { similarWord } from "../similar-word.ts";
 
 const hostsShownMax = 6;
-const howToCreate = `To create one, give each replica the label weave.service:
+const howToCreate = `To create one, add the weave.service label to each replica:
 
   docker run -d --network weave --label weave.service=web IMAGE`;
 
@@ -29,7 +29,7 @@ export function findService(services: readonly ServiceView[], text: string): Ser
     const similar = similarWord(text.toLowerCase(), names);
     const remedy =
       similar === undefined
-        ? ". weave service ls lists the services, which are the names in the label weave.service"
+        ? ". Run weave service ls to list services, which are defined by the weave.service label"
         : `; did you mean "${similar}"?`;
     throw apiError("NAME_UNKNOWN", `unknown service "${text}"${remedy}`, { name: text });
   }
@@ -37,7 +37,7 @@ export function findService(services: readonly ServiceView[], text: string): Ser
   const networks = [found, ...others].map(({ network }) => network).join(", ");
   throw invalidField(
     "network",
-    `several networks have a service ${found.name}: ${networks}. Choose one with --network`,
+    `several networks have a service named ${found.name}: ${networks}. Choose one with --network`,
   );
 }
 
@@ -78,7 +78,7 @@ export function serviceText(service: ServiceView): string {
     facts,
     ...(rows.length === 0 ? [] : [table([["REPLICA", "HOST", "ADDRESSES", "STATE"], ...rows])]),
     ...(retired
-      ? ["No container has this name in its label weave.service. The address stays reserved for future replicas."]
+      ? ["No container has this name in its weave.service label. The address stays reserved for future replicas."]
       : []),
   ].join("\n\n");
 }

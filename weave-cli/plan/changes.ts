@@ -41,7 +41,7 @@ export function allowlistChange({
   before,
   after,
 }: Pick<MeshListChangeView, "network" | "before" | "after">): Change {
-  const setting = `allowlist of the network ${network}`;
+  const setting = `allowlist of network ${network}`;
   const fields = [
     ...(before ?? []).flatMap((entry) =>
       after?.includes(entry) ? [] : { path: "egress", before: entry, after: null },

@@ -47,7 +47,7 @@ export async function followEffect(client: Client, steps: readonly Step[]): Prom
   return async () => {
     const effect = await withProgress(askingHosts, asking);
     if (!(effect instanceof Error)) return effect;
-    note(`weave: warning: cannot tell which recorded connections the change denies or allows: ${effect.message}`);
+    note(`weave: warning: cannot determine which recorded connections the change denies or allows: ${effect.message}`);
     return null;
   };
 }

@@ -51,7 +51,7 @@ export function planLines({ changes, connections }: Plan): readonly string[] {
  *     spec.ingress[0].ports[0].port: 6379 -> 6380
  */
 export function changeLines({ action, host, setting, replaces, fields = [] }: Change): readonly string[] {
-  const owner = replaces === undefined ? "" : `; replaces the setting of the admin ${replaces}`;
+  const owner = replaces === undefined ? "" : `; replaces the setting made by admin ${replaces}`;
   return [
     `${signs[action]} ${host === undefined ? "" : `${host}: `}${setting}${owner}`,
     ...(action === "change" ? fields : []).map(({ path, before, after }) => {
@@ -83,7 +83,7 @@ export function effectLines(effect: Effect | null, isDryRun: boolean): readonly 
     ...section(isDryRun ? "would allow" : "the change allows", "WAS DENIED BY", allowed),
   ];
   const closed = stillDenied.filter(({ partly }) => !partly).length;
-  const none = `would newly deny or allow none of ${all}${gaps.length > 0 ? ", as far as is known" : ""}`;
+  const none = `would affect none of ${all}${gaps.length > 0 ? ", as far as is known" : ""}`;
   const summary = [
     ...(changes.length === 0 ? [none] : []),
     ...(closed === 0 ? [] : [`${plural(closed, "connection")} that worked earlier would stay denied; see --json`]),
@@ -107,10 +107,10 @@ export function gapsOf({ hosts, unknown, unchecked, outdated = [] }: Effect): re
     ...abridgedLines(
       outdated.map((sentence) => `${sentence}; this plan does not list those connections`),
       itemsShown,
-      "changes that hosts are too old for, which --json lists",
+      "changes that some hosts are too old to support (use --json to list all)",
     ),
     ...gapLines(hosts).map((line) => `some connections were not checked: ${line}`),
-    ...abridgedLines(unknownLines, itemsShown, "reasons for unknown verdicts, which --json lists"),
+    ...abridgedLines(unknownLines, itemsShown, "reasons for unknown verdicts (use --json to list all)"),
     ...(unchecked.length === 0
       ? []
       : [`the effect of these changes is unknown: ${abridged(unchecked, itemsShown, "; ")}`]),
@@ -128,7 +128,7 @@ function rowsOf(connections: readonly PlannedConnectionView[], column: string): 
       `${connection.reason}: ${connection.policies.join(", ") || connection.sentence}`,
     ]);
   const lines = table([["FROM", "TO", "PORT", "LAST", column], ...rows], "  ").split("\n");
-  return abridgedLines(lines, 1 + rowsShown, "connections, which --json lists");
+  return abridgedLines(lines, 1 + rowsShown, "connections (use --json to list all)");
 }
 
 function clientText({ from, partly }: PlannedConnectionView): string {

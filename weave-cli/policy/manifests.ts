@@ -81,7 +81,10 @@ export function manifestsIn(file: string, text: string): readonly ManifestDocume
     // The router gets JSON, in which `.inf` would become null, and a YAML set would become `{}`. In a policy, both
     // would allow everything.
     if (!survivesJson(value))
-      throw unusable(file, "has a value that JSON cannot hold, such as .inf, a set, or an alias inside its own anchor");
+      throw unusable(
+        file,
+        "has a value that JSON cannot represent, such as .inf, a set, or an alias inside its own anchor",
+      );
     if (value === null) return [];
     const isList = String(value.kind).endsWith("List") && Array.isArray(value.items);
     return (isList ? (value.items as readonly unknown[]) : [value]).map((item, at) => ({

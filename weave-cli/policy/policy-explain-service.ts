@@ -34,7 +34,7 @@ export function serviceExplanation(
   );
   const { name, network, address } = service;
   const heading = [
-    [`${from} may connect to ${count} of the service ${name}`, ...exceptions].join("; "),
+    [`${from} may connect to ${count} of service ${name}`, ...exceptions].join("; "),
     ...(address === undefined
       ? []
       : [`  the service address ${address} is translated to the address of a ready replica`]),

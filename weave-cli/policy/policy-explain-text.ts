@@ -23,7 +23,7 @@ import { ownNetworkNotes } from "./policy-text.ts";
  */
 export function connectionText(ends: NamedEndsView, protocol: DecisionProtocol, decision: DecisionView): string {
   const { port } = decision.outcome.dialled;
-  const service = port === null ? `by ${protocol.toUpperCase()}` : `on ${protocol.toUpperCase()} port ${port}`;
+  const service = port === null ? `over ${protocol.toUpperCase()}` : `on ${protocol.toUpperCase()} port ${port}`;
   const paragraphs = outcomesOf(decision).map((outcome) =>
     [
       heading(ends, outcome.verdict, service),
@@ -81,7 +81,7 @@ function notes({ from, to, warnings = [] }: NamedEndsView): readonly string[] {
     .filter((end) => end.floating)
     .map(
       ({ address, name }) =>
-        `  ! ${address} can move to another container. This answer holds while ${name} has it, and no podSelector matches it`,
+        `  ! ${address} can move to another container. This result is valid only while ${name} has the address, and no podSelector matches the address`,
     );
   return [
     ...new Set([from, to].flatMap(({ name, ownNetworks }) => ownNetworkNotes({ pod: name, ownNetworks }))),

@@ -83,7 +83,7 @@ async function explainService(client: WeaveClient, query: Query, to: string): Pr
   const service = await meantService(client, to, { address: sourceAddress });
   if (service === undefined) return undefined;
   if (service.replicas.length === 0)
-    throw apiError("POLICY_POD_NOT_FOUND", `the service ${service.name} has no running replica`, { pod: to });
+    throw apiError("POLICY_POD_NOT_FOUND", `service ${service.name} has no running replicas`, { pod: to });
   // A client that does not translate the service address reaches no replica through it.
   const byAddress = to === service.address ? await explainAddress(client, query, to) : undefined;
   if (byAddress?.isBalanced === false) return byAddress;

@@ -58,7 +58,7 @@ async function removalOfNames(
   const policy = unknown.join(", ");
   throw cliError(
     "POLICY_UNKNOWN",
-    `the mesh has no policy ${policy}, so nothing was removed; weave policy ls shows all`,
+    `the mesh has no policy ${policy}, so nothing was removed; run weave policy ls to list policies`,
     { policy },
   );
 }
@@ -69,7 +69,7 @@ async function removalOfNames(
  */
 async function removalOfFiles(client: WeaveClient, paths: readonly string[]): Promise<PolicyEdit> {
   const objects = (await readSources(paths)).flatMap(({ file, text }) => manifestsIn(file, text)).map(objectOf);
-  if (objects.length === 0) throw cliError("INPUT_INVALID", `found no policy manifest in ${paths.join(", ")}`);
+  if (objects.length === 0) throw cliError("INPUT_INVALID", `no policy manifest found in ${paths.join(", ")}`);
   const removed: PolicyName[] = [];
   const manifests: unknown[] = [];
   for (const object of objects) {
@@ -142,14 +142,14 @@ export function policyToDelete(policies: readonly PolicyName[], text: string): P
   if (!ids.has(text) && !ids.has(`default/${text}`) && namesakes.length > 0)
     throw cliError(
       "POLICY_UNKNOWN",
-      `the namespace default has no policy ${text}. Give the full name, as in weave policy rm ${namesakes[0]}`,
+      `the default namespace has no policy ${text}. Specify the full name, as in weave policy rm ${namesakes[0]}`,
       { policy: text },
     );
   if (!ids.has(text)) return { namespace: "default", name: text };
   if (!ids.has(`default/${text}`)) return { name: text };
   throw cliError(
     "POLICY_AMBIGUOUS",
-    `two policies have the name ${text}. Run weave policy rm default/${text}, or weave policy rm --cluster ${text}`,
+    `two policies are named ${text}. Run weave policy rm default/${text}, or weave policy rm --cluster ${text}`,
     { policy: text },
   );
 }

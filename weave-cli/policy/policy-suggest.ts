@@ -15,7 +15,7 @@ import { planEdit } from "./policy-plan.ts";
 const itemsShown = 10;
 
 const labelRemedy =
-  "Give each one a label that names its service, such as --label app=NAME, and run this command again. Policies cannot select weave.service or weave.name. For an allowlist, which needs no such label, run weave egress suggest CONTAINER.";
+  "Give each one a label that names its service, such as --label app=NAME, and run this command again. Policies cannot select weave.service or weave.name. For an allowlist, which does not need such a label, run weave egress suggest CONTAINER.";
 
 /**
  * Why a flow gets no rule. The reasons that break a working connection come first, so that the flows of a port scan
@@ -27,7 +27,7 @@ const reasons: Readonly<Record<OmittedConnectionView["reason"], string>> = {
   "too-many": "this policy has no room for more peers and ports",
   "existing-policy": "a rule for it could allow something that an existing policy denies",
   "no-port": "only a rule without ports allows this protocol, and it would open all ports",
-  unanswered: "the server never accepted or answered it",
+  unanswered: "the server never accepted it or responded",
   denied: "a policy denied it",
 };
 
@@ -53,10 +53,14 @@ function warningsOf({ hosts, services, unlabelled }: PolicySuggestionView): read
     ...gapLines(hosts).map((line) => `the policies may deny connections that you need: ${line}`),
     ...(breaking.length === 0
       ? []
-      : [`some flows of ${abridged(breaking, itemsShown)} are not allowed. The file's comments say why`]),
+      : [
+          `some flows of ${abridged(breaking, itemsShown)} are not allowed. See the comments in the file for the reasons`,
+        ]),
     ...(unlabelled.length === 0
       ? []
-      : [`no policy for containers without a naming label: ${abridged(unlabelled, itemsShown)}. ${labelRemedy}`]),
+      : [
+          `no policy was suggested for containers without a label that names their service: ${abridged(unlabelled, itemsShown)}. ${labelRemedy}`,
+        ]),
   ];
 }
 
@@ -82,30 +86,31 @@ function headComments(view: PolicySuggestionView): readonly string[] {
   const { hosts, cluster, services, unlabelled, otherClusters, otherPolicies } = view;
   const about = (items: readonly string[], ...lines: string[]) => (items.length === 0 ? [] : lines);
   const listed = (items: readonly string[]) => abridged(items, itemsShown);
-  const clusterName = (name: string) => (name === "" ? "the cluster" : `the cluster ${name}`);
+  const clusterName = (name: string) => (name === "" ? "the cluster" : `cluster ${name}`);
   return [
     services.length === 0
-      ? "No container with a naming label, such as app=NAME, is running or was recorded, so there is no policy to suggest."
-      : `Policies for ${plural(services.length, "service")}. They allow the recorded connections, and deny all others.`,
+      ? "No running or recorded container has a label that names its service, such as app=NAME, so there is no policy to suggest."
+      : `Policies for ${plural(services.length, "service")}. They allow the recorded connections and deny all others.`,
     ...watchedLines(hosts).map((line) => `${line}.`),
     ...gapLines(hosts).map((line) => `INCOMPLETE: ${line}`),
     ...(cluster === null
       ? []
       : [
           `These policies are for the pods of ${clusterName(cluster)}. Apply them with kubectl.`,
-          "Weave has not compared them with the cluster's policies. Policies add up, so these may allow what those deny.",
+          "Weave has not compared them with the cluster's policies. Policies are additive, so these may allow connections that the cluster's policies deny.",
         ]),
     ...about(
       unlabelled,
-      `No policy selects these containers, because they have no naming label: ${listed(unlabelled)}.`,
+      `No policy selects these containers, because they have no label that names their service: ${listed(unlabelled)}.`,
       labelRemedy,
     ),
     ...otherClusters.map(
-      (name) => `The pods of ${clusterName(name)} get no policy here. Ask for a namespace that has only these pods.`,
+      (name) =>
+        `The pods of ${clusterName(name)} are not covered here. To get policies for them, specify a namespace that contains only those pods.`,
     ),
     ...about(
       otherPolicies,
-      `Other policies select these services too and stay in force, so what they allow stays allowed: ${listed(otherPolicies)}.`,
+      `Other policies also select these services and remain in effect, so anything that they allow is still allowed: ${listed(otherPolicies)}.`,
     ),
   ];
 }
@@ -127,21 +132,24 @@ function serviceComments(
   const unknown = hosts.flatMap((id) => missing.get(id) ?? []);
   const lines = [`${namespace}/${name}${closed.length === 0 ? "" : ` ${closed.join(" and ")} no connections`}`];
   if (unknown.length > 0)
-    lines.push(`INCOMPLETE: it runs on ${abridged(unknown, itemsShown)}, whose record is missing.`);
+    lines.push(`INCOMPLETE: it runs on ${abridged(unknown, itemsShown)}, whose flow records are missing.`);
   if (limitedBy.length > 0)
     lines.push(
-      `Its rules are narrowed, so that they allow nothing that is denied by ${abridged(limitedBy, itemsShown)}.`,
+      `Its rules were narrowed so that they allow nothing that is denied by ${abridged(limitedBy, itemsShown)}.`,
     );
   if (egressLabel !== null)
-    lines.push("To stop its DNS queries for other names too, give it this label:", `  weave.egress=${egressLabel}`);
+    lines.push("To also deny its DNS queries for other names, add this label:", `  weave.egress=${egressLabel}`);
   else if (names.length > 0 && cluster === null)
     lines.push(
-      "The label weave.egress is not suggested, because the service has too many peers, or one without a name in the mesh's DNS.",
+      "No weave.egress label is suggested, because the service has too many peers, or a peer without a mesh DNS name.",
     );
-  return [...lines, ...abridgedLines(omittedLines(omitted), itemsShown, "that are not allowed. --json lists them")];
+  return [
+    ...lines,
+    ...abridgedLines(omittedLines(omitted), itemsShown, "that are not allowed (use --json to list all)"),
+  ];
 }
 
-/** @example ["Not allowed: udp/514 to logs, because the server never accepted or answered it."] */
+/** @example ["Not allowed: udp/514 to logs, because the server never accepted it or responded."] */
 function omittedLines(omitted: readonly OmittedConnectionView[]): readonly string[] {
   const order = Object.keys(reasons);
   const sorted = omitted.toSorted(
@@ -154,7 +162,7 @@ function omittedLines(omitted: readonly OmittedConnectionView[]): readonly strin
     const { direction, peer, reason, protocol } = same[0] as OmittedConnectionView;
     const services = abridged(same.map(protocolPortText), itemsShown);
     const advice =
-      reason === "unanswered" && protocol === "udp" ? " If it never does, as with syslog, add a rule." : "";
+      reason === "unanswered" && protocol === "udp" ? " If the server never responds, as with syslog, add a rule." : "";
     return `Not allowed: ${services} ${direction === "ingress" ? "from" : "to"} ${peer}, because ${reasons[reason]}.${advice}`;
   });
 }

@@ -6,7 +6,7 @@ import { labelled, plural, table } from "../render.ts";
 /** Describes the state of policy enforcement for `weave status`. Returns undefined for a host without policies. */
 export function policyStateText(view: PolicyStateView | undefined): string | undefined {
   if (view === undefined || view.state === "unused") return undefined;
-  return view.state === "in-force" ? "in force on this host" : `FAILING: ${view.problem?.split("\n")[0]}`;
+  return view.state === "in-force" ? "enforced on this host" : `FAILING: ${view.problem?.split("\n")[0]}`;
 }
 
 /**
@@ -83,7 +83,7 @@ function selectionNotes({ policies, meshPolicies = [], offlineHosts = [] }: Poli
     return count === 0 ? `${place}: no container matches ${selector}` : [];
   });
   if (all.length > 0 && offlineHosts.length > 0)
-    notes.push(`the containers of offline hosts are counted as last announced: ${offlineHosts.join(", ")}`);
+    notes.push(`containers on offline hosts are counted as they were last announced: ${offlineHosts.join(", ")}`);
   return notes.map((note) => `  ! ${note}`);
 }
 
@@ -96,7 +96,8 @@ function domainNotes({ meshPolicies = [], otherClusters = [] }: PolicyStatusView
   return [
     ...(meshPolicies.length > 0 ? [ofMesh] : []),
     ...otherClusters.map(
-      (name) => `  ! the pods of the cluster ${name} follow its own policies: see kubectl get networkpolicy -A there`,
+      (name) =>
+        `  ! pods in cluster ${name} follow that cluster's policies. To list them, run kubectl get networkpolicy -A there`,
     ),
   ];
 }
@@ -107,9 +108,7 @@ interface Uncovered {
 }
 
 export function ownNetworkNotes({ pod, ownNetworks = [] }: Uncovered): string[] {
-  return ownNetworks.map(
-    (name) => `  ! ${pod} is also on its runtime's own network ${name}, which stays outside all policies`,
-  );
+  return ownNetworks.map((name) => `  ! ${pod} is also on its runtime's own network ${name}, which no policy covers`);
 }
 
 function totalOf({ rules }: PolicyView, of = "Accept"): number | null {
@@ -139,7 +138,7 @@ export function policyText(policy: PolicyView, isOfMesh = false): string {
     ],
     width,
   );
-  const note = isOfMesh ? "\n  ! it is a policy of the mesh, and protects only containers that are not pods" : "";
+  const note = isOfMesh ? "\n  ! this is a mesh policy, so it protects only containers that are not pods" : "";
   return [head + note, ...policy.rules.map(ruleText), ...missingRulesText(policy)].join("\n\n");
 }
 
@@ -175,14 +174,14 @@ function selectionText({ selector, containers = [], count, hidden }: SelectionVi
 function missingRulesText({ tier, directions, rules }: PolicyView): readonly string[] {
   const without = directions.filter((direction) => !rules.some(({ rule }) => rule.startsWith(direction)));
   if (tier !== undefined || without.length === 0) return [];
-  return [`no rule for ${without.join(" and ")}: such connections are denied, unless another policy allows them`];
+  return [`no rule for ${without.join(" and ")}: these connections are denied unless another policy allows them`];
 }
 
 const width = 8;
 /** Starts a line that is aligned with the values of `labelled`. */
 const nextLine = `\n${" ".repeat(width + 2)}`;
 
-/** Returns a note if the listed policies may not be in force on this host, with the reason. */
+/** Returns a note if the listed policies may not be enforced on this host, with the reason. */
 export function stateNotes({ state, problem }: PolicyStateView): readonly string[] {
   if (state === "unused") return ["  ! this host has no policies, so it allows all connections"];
   return state === "failing"

@@ -52,10 +52,10 @@ export function policyNamed(policies: readonly PolicyView[], text: string): Poli
   const named = exact.length > 0 ? exact : policies.filter(({ name }) => name === text);
   const [found] = named;
   if (found === undefined)
-    throw cliError("POLICY_UNKNOWN", `unknown policy ${text}; weave policy ls shows all`, { policy: text });
+    throw cliError("POLICY_UNKNOWN", `unknown policy ${text}; run weave policy ls to list policies`, { policy: text });
   if (named.length === 1) return found;
   const ids = named.map(policyIdOf);
-  throw cliError("POLICY_AMBIGUOUS", `several policies have the name ${text}: ${ids.join(", ")}`, { policy: text });
+  throw cliError("POLICY_AMBIGUOUS", `several policies are named ${text}: ${ids.join(", ")}`, { policy: text });
 }
 
 /**

@@ -56,13 +56,13 @@ export async function endRouterProcesses(
     return hung.length === 0 || undefined;
   });
   if (hung.length === 0) return;
-  note("weave: warning: killing the router, because it hangs");
+  note("weave: warning: killing the router, because it is not responding");
   // Kill the supervisor's whole process group, which includes a router that hangs before it has written its PID file.
   if (supervisor !== undefined && hung.includes(supervisor)) signalProcess(-supervisor, "SIGKILL");
   for (const pid of hung) signalProcess(pid, "SIGKILL");
   const pid = (await survivorsOf(hung, killMsMax)).at(-1);
   if (pid === undefined) return;
-  const text = `process ${pid} hangs in the kernel, and cannot be killed. Look for a failing disk with dmesg, or reboot`;
+  const text = `process ${pid} is stuck in the kernel and cannot be killed. Check dmesg for a failing disk, or reboot`;
   throw cliError("ROUTER_DOES_NOT_END", text, { pid });
 }
 

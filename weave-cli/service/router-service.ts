@@ -134,11 +134,11 @@ async function awaitReady(supervisor: number | undefined, idleMsMax: Millis): Pr
     const hasEnded = supervisor !== undefined && !isAlive(supervisor);
     const reason = lastFailure();
     if (reason !== undefined) throw reason;
-    if (hasEnded) throw cliError("LAUNCH_FAILED", `the router ended before it was ready; see ${log}`, { log });
+    if (hasEnded) throw cliError("LAUNCH_FAILED", `the router exited before it was ready; see ${log}`, { log });
     return undefined;
   });
   if (ready.ok) return ready.value;
-  const text = `the router was stopped because it ${ready.error} while ${step()}. Look for the cause in weave logs, ${log} and dmesg, then repeat the command`;
+  const text = `the router was stopped because it ${ready.error} while ${step()}. Look for the cause in weave logs, ${log} and dmesg, then run the command again`;
   throw cliError("LAUNCH_TIMEOUT", text, { log, step: step() });
 }
 

@@ -61,7 +61,10 @@ export function withoutSettings(text: string): string {
 function lineOf(name: string, value: string): string {
   const line = `${name} = ${value}`;
   if (!value.includes("\n") && splitLine(line).value === value) return line;
-  throw invalidSetting(`--${name}`, `cannot store ${JSON.stringify(value)}. Remove line breaks, outer blanks and #`);
+  throw invalidSetting(
+    `--${name}`,
+    `cannot store ${JSON.stringify(value)}. Remove any line breaks, leading or trailing spaces, and # characters`,
+  );
 }
 
 /**
@@ -78,7 +81,7 @@ export function storeSettings(text: string): boolean {
     else placeFile(configFile, 0o644, text);
     return true;
   } catch (cause) {
-    const message = `cannot write ${configFile}: ${(cause as Error).message}. Make it writable, or change it by hand`;
+    const message = `cannot write ${configFile}: ${(cause as Error).message}. Make it writable, or edit it manually`;
     throw cliError("SETUP_NOT_POSSIBLE", message, { file: configFile }, cause);
   }
 }

@@ -82,7 +82,7 @@ export async function installUnits(): Promise<void> {
   if (/^(\/var)?\/tmp\/|[\s"'\\$%]/.test(installation))
     throw cliError(
       "SETUP_NOT_POSSIBLE",
-      `a service cannot run from ${installation}, which is temporary or has special characters. Move it to a folder such as /opt/weave`,
+      `a service cannot run from ${installation}, which is a temporary directory or has special characters in its path. Move weave to a directory such as /opt/weave`,
     );
   const outdated = [...unitTexts(installation)].filter(([unit, text]) => {
     const present = textOf(unit);

@@ -101,7 +101,7 @@ test.each([
   [`--replace-token ${serverAddress}`, "this host is not the k3s server"],
   [serverAddress, "this host is not an admin"],
   [`--token missing ${serverAddress}`, "neither a token nor the name of a file"],
-  ["127.0.0.1", "name the IPv4 address"],
+  ["127.0.0.1", "specify the IPv4 address"],
 ])("another host refuses weave cluster k3s %s, and writes nothing", async (words, reason) => {
   const { status, stderr } = await world.computer("office").type(`weave cluster k3s ${words}`);
   expect(stderr).toContain(reason);

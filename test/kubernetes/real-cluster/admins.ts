@@ -108,7 +108,7 @@ export function adminTests({
       await routersRun();
       await expect.poll(controllerLog, longWait).toContain("all-nodes-admitted");
       await expect(onController("invite")).rejects.toThrow("not an admin");
-      expect(await lab.ok(outside, "weave", "host", "rm", "h3", "--now")).toContain("ejected h3");
+      expect(await lab.ok(outside, "weave", "host", "rm", "h3", "--now")).toContain("removed h3");
       const statesOfH3 = async () =>
         (await lab.json<MembersView>(outside, "host", "ls")).members
           .filter(({ name, cluster }) => name === "h3" && cluster)

@@ -122,7 +122,10 @@ describe("help", async () => {
 
 describe("launch", () => {
   test("says that a router runs already", async () => {
-    expect(await on("h1", "launch")).toMatchObject({ status: 0, stderr: expect.stringContaining("running already") });
+    expect(await on("h1", "launch")).toMatchObject({
+      status: 0,
+      stderr: expect.stringContaining("is already running with these"),
+    });
     expect(await fails(3, "ROUTER_ALREADY_RUNNING", "launch", "--relay=off")).toContain("weave stop");
     // The lab launched it with --foreground.
     expect(await statusOf("h1", "set", "--relay=off")).toBe(9);
@@ -216,7 +219,7 @@ describe("launch", () => {
       const { command, router } = await start();
       process.kill(router, "SIGSTOP");
       expect(await command.ended).toBe(1);
-      expect(command.stderr()).toMatch(/made no progress for 4 s while .* weave logs.*repeat the command/);
+      expect(command.stderr()).toMatch(/made no progress for 4 s while .* weave logs.*run the command again/);
       expect(isAlive(router)).toBe(false);
       await done("stop");
     });
@@ -249,7 +252,7 @@ describe("launch", () => {
     const pids = [router.pid, datapath.pid ?? expect.fail("no datapath process")];
     for (const pid of pids) process.kill(pid, "SIGSTOP");
     const removal = await inside("h1", "sh", join(weave, "../deploy/debian/prerm"), "remove");
-    expect(removal.stderr).toBe("weave: warning: killing the router, because it hangs\n");
+    expect(removal.stderr).toBe("weave: warning: killing the router, because it is not responding\n");
     await until(async () => !pids.some(isAlive), { what: "their end" });
   });
 
@@ -293,17 +296,17 @@ describe("connect and forget", () => {
     expect(await on("h1", "connect", "10.99.0.77", "10.99.0.78:7000")).toMatchObject({
       status: 0,
       stdout: "",
-      stderr: expect.stringContaining("10.99.0.78:7000 is not connected yet; the router keeps trying"),
+      stderr: expect.stringContaining("10.99.0.78:7000 is not connected yet; the router will keep trying"),
     });
     expect(await targets()).toEqual(["10.99.0.77", "10.99.0.78:7000", "h2"]);
     expect(await mesh.ok("h1", "weave", "connect", "--replace", "h2", "10.99.0.77")).toBe(
-      "connected to h2\nremoved the target 10.99.0.78:7000\n",
+      "connected to h2\nremoved target 10.99.0.78:7000\n",
     );
     expect(await targets()).toEqual(["10.99.0.77", "h2"]);
     expect(await json("forget", "10.99.0.77")).toEqual({ changed: true });
     expect(await targets()).toEqual(["h2"]);
     await fails(2, "CONFIG_INVALID", "connect", "no host!");
-    expect(await fails(4, "PEER_UNKNOWN", "forget", "h9")).toContain("no host or target is called h9");
+    expect(await fails(4, "PEER_UNKNOWN", "forget", "h9")).toContain("no host or target is named h9");
   });
 });
 
@@ -515,7 +518,7 @@ describe("stop, launch and reset", () => {
     await fails(7, "API_UNREACHABLE", "status");
     await fails(7, "API_UNREACHABLE", "attach", blue);
     expect(await json("version")).toMatchObject({ router: null });
-    expect(await done("stop")).toBe("the router was not running\nit does not start at boot\n");
+    expect(await done("stop")).toBe("the router was not running\nit will not start at boot\n");
     await fails(7, "ROUTER_NOT_RUNNING", "reset");
     await fails(7, "ROUTER_NOT_RUNNING", "restart");
 
@@ -587,7 +590,7 @@ describe("stop, launch and reset", () => {
     const pid = await leaveHungDatapath();
     // No signal leaves a PID namespace.
     const failed = await inside("h1", "unshare", "--pid", "--fork", "--mount-proc", "weave", "reset", "--force");
-    expect(failed.stderr).toMatch(/datapath process still runs.*RESET_INCOMPLETE/);
+    expect(failed.stderr).toMatch(/datapath process is still running.*RESET_INCOMPLETE/);
     await json("reset", "--force");
     await until(async () => !isAlive(pid), { what: "its end" });
   });

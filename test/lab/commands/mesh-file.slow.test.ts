@@ -99,7 +99,7 @@ test("diff names the recorded connections that a revoked approval, a confinement
   // Only an admin has the record of the container's host, and the server says so.
   writeFileSync(pathOf("other.yaml"), JSON.stringify({ version: 1, hosts: { [vps]: {} } }));
   expect((await attempt(vps, `diff --prune -f ${pathOf("other.yaml")}`)).stdout).toMatch(
-    /^! some connections were not checked: h1, h3 refused to answer.*\n(!.*\n)*! the effect of these changes is unknown: exposure/m,
+    /^! some connections were not checked: h1, h3 rejected the request.*\n(!.*\n)*! the effect of these changes is unknown: exposure/m,
   );
 });
 
@@ -108,12 +108,12 @@ test("an export has no setting that a host has only claimed, and no part of a si
   await client.call("PUT /v1/routes", { network: "192.168.77.0/24" });
   await client.call("PUT /v1/published", { name: "h3c1", ports: "2222:22" });
   const exported = await weave(home, "export");
-  expect(exported.replace(/^# Left out: .*\n/gm, "")).toBe(readFileSync(file(), "utf8"));
-  expect(exported).toContain(`# Left out: ${vps}: route 192.168.77.0/24, because no admin has approved it`);
+  expect(exported.replace(/^# Omitted: .*\n/gm, "")).toBe(readFileSync(file(), "utf8"));
+  expect(exported).toContain(`# Omitted: ${vps}: route 192.168.77.0/24, because no admin has approved it`);
 
   await weave(vps, "reset --force");
   const incomplete = await attempt(home, "export");
-  expect(incomplete).toMatchObject({ status: 6, stdout: "", stderr: expect.stringContaining(`answer from ${vps}.`) });
+  expect(incomplete).toMatchObject({ status: 6, stdout: "", stderr: expect.stringContaining(`response from ${vps}.`) });
 });
 
 test("a new server gets nothing until the admin trusts it, and then every service answers again", async () => {
@@ -123,10 +123,13 @@ test("a new server gets nothing until the admin trusts it, and then every servic
   // The server applies first, and from standard input.
   const early = await lab.ok(vps, "sh", "-c", `weave apply -f - <${file()}`);
   expect(early).toContain(`+ ${vps}: published port 8080:80/tcp to h1c1 on ${home}`);
-  expect(early).toContain(`approval to publish 80/tcp of h1c1 waits for weave apply on ${home}`);
+  expect(early).toContain(`approval to publish 80/tcp of h1c1 is waiting for weave apply on ${home}`);
 
   const refused = await attempt(home, `apply -f ${file()}`);
-  expect(refused).toMatchObject({ status: 5, stdout: expect.stringContaining(`! ${vps}: nobody has trusted`) });
+  expect(refused).toMatchObject({
+    status: 5,
+    stdout: expect.stringContaining(`! ${vps}: this host's key is not trusted`),
+  });
   expect(refused.stdout).toContain(`~ ${vps}: confinement [weave]\n    confinement: none -> [weave]\n`);
   expect((await lab.client(home).call("GET /v1/published")).approvals).toEqual([]);
   expect((await attempt(home, `diff -f ${file()}`)).status).toBe(1);

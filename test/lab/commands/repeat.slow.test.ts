@@ -208,7 +208,7 @@ describe("two hosts", () => {
 
   test("an option that was only written to weave.conf is not in effect yet", async () => {
     await lab.ok("h1", "sh", "-c", "echo 'relay = off' >>/etc/weave/weave.conf");
-    expect(await changed("h1", "launch --relay off")).toContain("other options");
+    expect(await changed("h1", "launch --relay off")).toContain("different options");
     expect(await lab.json("h1", "set", "--relay=off")).toEqual({ changed: true, restarted: true });
   });
 

@@ -62,7 +62,7 @@ test("an admin renames a host, and a later --name is reported", async () => {
   const lookUp = (name: string) => lab.ok("h1c1", "dig", "+short", `@${linkLocalAddress}`, `${name}.weave.internal`);
   const refusal = async (host: string, ...words: string[]) => (await lab.exec(host, "weave", ...words)).stderr;
   const address = await lab.hostAddress("h3");
-  expect(await refusal("h1", "host", "rename", "h3", "H2")).toContain("another host is called H2");
+  expect(await refusal("h1", "host", "rename", "h3", "H2")).toContain("the name H2 is already taken");
   expect(await refusal("h2", "host", "rename", "h3", "office")).toContain("not an admin");
   await lab.ok("h1", "weave", "host", "rename", "h3", "office");
   await lab.settled("h1", "h2", "h3");
@@ -85,7 +85,7 @@ test("a dead host is listed until it is removed, also after a restart, and its n
   await lab.ok("h2", "weave", "reset", "--force");
   const { token } = await lab.json<{ token: string }>("h1", "invite");
   const joined = await lab.exec("h2", "weave", "join", "--name=h3", token);
-  expect(joined.stderr).toContain("another host is called h3, so this one is h3-2");
+  expect(joined.stderr).toContain("the name h3 is already taken, so this host is named h3-2");
   await expect.poll(() => status("h1"), longWait).toMatch(/\nh3 +- +down for \d.*! no response from/s);
   expect(await lab.ok("h1", "weave", "ps", "--all-hosts")).toMatch(/c1 +h3 \(down for .*\) +weave +unknown +- +- /);
   const downSince = async () =>
@@ -97,7 +97,7 @@ test("a dead host is listed until it is removed, also after a restart, and its n
   await lab.lab("start", "h1");
   expect(await downSince()).toBe(before);
   const removed = await lab.exec("h1", "weave", "host", "rm", "h3");
-  expect(removed.stderr).toMatch(/goes with h3.*weave route add 192\.168\.77\.0\/24/);
+  expect(removed.stderr).toMatch(/removing h3 also removes its route.*weave route add 192\.168\.77\.0\/24/);
   await lab.ok("h1", "weave", "host", "rename", "h3-2", "h3");
   const { hosts } = await lab.json<Summary>("h1", "status");
   expect(hosts.map((host) => host.id)).not.toContain(id);

@@ -109,7 +109,7 @@ test("three commands on two hosts replace the server, without a warning", async 
   const type = async (host: string, line: string) => {
     const { status, stdout, stderr } = await lab.exec(host, ...line.split(" "));
     expect(status, stderr).toBe(0);
-    expect(stdout + stderr).not.toMatch(/warning| ! (?!this router stalled)|does not reach/);
+    expect(stdout + stderr).not.toMatch(/warning| ! (?!this router stalled)|does not reach|cannot reach/);
     return stdout;
   };
   await type(home, `weave host rm ${server}`);

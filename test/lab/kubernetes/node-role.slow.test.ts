@@ -72,7 +72,7 @@ test("the cluster's pod alone does not make the host a node, and the Node says w
   expect(await says("h2", "weave cluster join shpo")).toContain("the mesh has no cluster shpo. Use shop");
   await sh("h1", "weave invite --cluster=bank");
   await lab.settled("h1", "h2");
-  expect(await sh("h2", "weave cluster join bank")).toContain("asks to be a node");
+  expect(await sh("h2", "weave cluster join bank")).toContain("has requested to become a node");
   await soon(condition).toMatchObject({ message: expect.stringContaining("but its kubelet belongs to cluster shop") });
   await sh("h2", "weave cluster leave && weave cluster join shop");
   await soon(condition).toMatchObject({ message: expect.stringContaining("weave cluster approve h2 shop") });
@@ -140,14 +140,14 @@ test("a deleted Node ends only the role: pods lose their network, and the old ap
   expect(await sh("h2", "nft list tables")).not.toContain("weave_pod_policy");
   await expect(addPod("late")).rejects.toThrow("without the node role");
   await cluster.createNode("h2");
-  expect(await sh("h2", "weave cluster join shop")).toContain("asks to be a node");
+  expect(await sh("h2", "weave cluster join shop")).toContain("has requested to become a node");
   await expectHostUnchanged();
 });
 
 test("an admin ends the role by withdrawing its approval, or suspends it by a confinement", async () => {
   await takeRole();
   const pod = await addPod("second");
-  expect(await says("h1", "weave cluster revoke h2 bank")).toContain("has joined the cluster shop, not bank");
+  expect(await says("h1", "weave cluster revoke h2 bank")).toContain("has joined cluster shop, not bank");
   await sh("h1", "weave cluster revoke h2");
   await soon(condition).toMatchObject({ status: "True", reason: "WeaveNoNodeRole" });
   await lab.settled("h1", "h2");
@@ -190,6 +190,6 @@ test("a replaced token keeps its terms, and a mistyped replacement cancels nothi
 test("an admin that becomes a node is told what it gives away, and no controller makes it a dedicated one", async () => {
   const own = { key: (await memberNamed("h1"))?.key ?? "", name: "h1", cluster: "shop" };
   await expect(lab.client("h1").call("POST /v1/members/nodes", own)).rejects.toThrow("has its own router");
-  expect(await says("h1", "weave cluster join shop")).toMatch(/h1 is an admin .* are root on each of its nodes/);
+  expect(await says("h1", "weave cluster join shop")).toMatch(/h1 is an admin .* have root access to all of its nodes/);
   expect(await sh("h1", "weave cluster leave")).toContain("has left the cluster");
 });

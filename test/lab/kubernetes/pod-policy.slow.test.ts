@@ -199,7 +199,7 @@ test("policies hold without the sysctl of br_netfilter. The router restores its 
   await sh("h1", "mount -t tmpfs none /proc/sys/net/bridge");
   await soon(status).toContain("Policy: FAILING: policies and Services do not work");
   await sh("h1", "umount /proc/sys/net/bridge");
-  await soon(status).toContain("Policy: in force");
+  await soon(status).toContain("Policy: enforced");
 });
 
 // The pods of h1 are gone from here on.

@@ -49,7 +49,7 @@ test("the admin is replaced and ejected while it and a member are away: the memb
   // The datapath process of h4 still accepts the ejected host.
   expect(await withPhrase("h2", "host rm h1 --timeout 0")).toMatchObject({
     status: 1,
-    stdout: expect.stringMatching(/^ejected h1.*! h4 is not responding/s),
+    stdout: expect.stringMatching(/^removed h1.*! h4 is not responding/s),
   });
   const states = "h2 admin, h3 member, h4 member, h1 removed";
   await expectStates(["h2", "h3"], states);

@@ -125,7 +125,7 @@ describe("after a mistake", () => {
     const { addresses } = parseToken(await invite("h3"))!;
     expect(addresses.length).toBeGreaterThan(1);
     const refused = await tries("h2", "join", formatToken({ ...token, addresses }));
-    expect(refused).toMatchObject(failure(5, /the token is refused at .*10.99.0.3:6783.*weave invite/));
+    expect(refused).toMatchObject(failure(5, /the token was rejected at .*10.99.0.3:6783.*weave invite/));
     expect(refused.stderr).not.toMatch(/firewall|NAT|HTTPS/);
 
     await lab.lab("cut", "h1", "h2");
@@ -148,7 +148,7 @@ describe("after a mistake", () => {
     await weave("h2", "expose");
     await lab.settled("h1", "h2");
     expect(await isOwner()).toBe(true);
-    expect(await weave("h1", "host", "rm", "h2")).toContain("The addresses return");
+    expect(await weave("h1", "host", "rm", "h2")).toContain("The addresses will be returned");
     await eventually(async () => (await statusOf("h2")).router.excluded).toContain("removed this host");
     await weave("h2", "stop");
     expect(await tries("h2", "launch")).toMatchObject({ ...failure(5, "h1 removed this host"), stdout: "" });
@@ -158,7 +158,7 @@ describe("after a mistake", () => {
     await eventually(isOwner).toBe(false);
     await weave("h1", "host", "readmit", "h2");
     expect(await weave("h1", "host", "rm", "h2")).toMatch(
-      /^ejected h2\. If this was a mistake: weave host readmit h2\nenforced on /,
+      /^removed h2\. If this was a mistake: weave host readmit h2\nenforced on /,
     );
   });
 });

@@ -171,6 +171,6 @@ test("a confined host can send no frame into another network, and gets none from
 
 test("an ejection that keeps the token warns of it", async () => {
   const { stderr } = await lab.exec("h1", "weave", "host", "rm", "--keep-token", "robot");
-  expect(stderr).toContain("admits anyone who has it");
+  expect(stderr).toContain("Anyone who has its token can join");
   expect((await membersOf("h1")).invitations.filter(({ uses }) => uses === 2)).toMatchObject([{ used: 0 }]);
 });

@@ -68,7 +68,7 @@ test("the admin names a member that it does not reach, which needs the new addre
     (await lab.client(home).call("GET /v1/members")).members.some((one) => one.name === office && !one.reachable);
   await until(isCutOff, { what: "the admin to miss the office", everyMs: 250, timeoutMs: 120_000 });
   const { token, warning } = await invite("--connect=10.99.0.4");
-  expect(warning).toMatch(/does not reach h3\..*weave connect 10\.99\.0\.4/);
+  expect(warning).toMatch(/cannot reach h3\..*weave connect 10\.99\.0\.4/);
   await weave("h4", "join", "--name=third", token);
   expect(await weave(office, "connect", "10.99.0.4")).toBe("connected to 10.99.0.4\n");
   await expectConnectedTo("third");

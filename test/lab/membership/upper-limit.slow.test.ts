@@ -63,10 +63,12 @@ test("the friend stays in its network when the admin ends the confinement, and b
   const { members } = await lab.client(admin).call("GET /v1/members");
   expect(members.flatMap(({ limit }) => limit ?? [])).toHaveLength(1);
 
-  const awaited = /h2 joined for fewer networks, and uses shared\. .*: weave network accept --all/;
+  const awaited = /h2 has not accepted all of its networks, and currently uses shared\. .*: weave network accept --all/;
   expect(await weave(admin, "host", "unconfine", friend)).toMatch(awaited);
   expect(await weave(admin, "host", "ls")).toMatch(awaited);
-  expect((await tries(admin, "network", "accept", friend)).stderr).toContain("Run there: weave network accept --all");
+  expect((await tries(admin, "network", "accept", friend)).stderr).toContain(
+    "On that host, run: weave network accept --all",
+  );
   await site.becomes(member, machine, gateway);
   for (const isRestarted of [false, true]) {
     if (isRestarted) await restart(friend);

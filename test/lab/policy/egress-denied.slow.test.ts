@@ -43,8 +43,8 @@ test("the printed command makes a failed download succeed, for a name and for a 
     expect(await fetches("j7", url)).toBe(true);
   }
   expect(await remediesFor("j7")).toEqual([
-    "the list of j7 allows api.example.com:81 now",
-    "the list of j7 allows files.example.org now",
+    "the allowlist of j7 now allows api.example.com:81",
+    "the allowlist of j7 now allows files.example.org",
   ]);
 });
 
@@ -70,7 +70,7 @@ test("each list that denies gets a command, and a removed container's own list g
     `docker run --rm --name once --network ci ${flags} -l weave.egress= busybox ${curl("a.example.org")}`,
   );
   await soon(() => remediesFor("once")).toEqual([
-    "once was removed or renamed. If you create it again, add a.example.org to its label weave.egress",
+    "once was removed or renamed. If you create it again, add a.example.org to its weave.egress label",
     "weave egress add --network ci a.example.org",
   ]);
 });

@@ -41,7 +41,7 @@ function journeyOn(lab: ReturnType<typeof egressLab>, runtime: "docker" | "podma
     await remove("sharer");
     expect(await lab.takeLeaks()).toEqual([]);
     expect(new Set(await lab.queries())).toEqual(new Set(["api.example.com"]));
-    expect(await sh("h1", "weave ps")).toMatch(/db +jobs .* network jobs\nfree +weave .* no list/);
+    expect(await sh("h1", "weave ps")).toMatch(/db +jobs .* network jobs\nfree +weave .* no allowlist/);
     await expectReach("free", ["www.example.com"], []);
   });
 

@@ -52,7 +52,7 @@ test("weave diff lists the recorded connections that a new list would deny, also
   await sh("h2", "docker rm -f short");
 
   const plan = await says("h1", `weave diff -f ${await fileWith("{ egress: [api.example.com:80] }")}`);
-  expect(plan).toContain("+ allowlist of the network ci [api.example.com:80]\nwould deny 3 of");
+  expect(plan).toContain("+ allowlist of network ci [api.example.com:80]\nwould deny 3 of");
   for (const row of ["job1 +old", "job2 +old", "short \\(ended\\) +other"])
     expect(plan).toMatch(new RegExp(`${row}\\.example\\.org +tcp/80 .*allowlist of network ci \\(mesh\\)`));
   expect(plan).not.toContain("!");
@@ -138,6 +138,6 @@ test("the list holds from the first instruction after a reboot, while the admin 
 test("deleting the list frees the containers and their DNS queries", async () => {
   await labStart(lab.name, "h1");
   const deleted = await sh("h1", `weave egress unrestrict ci --wait-offline --timeout 2m`);
-  expect(deleted).toMatch(/^- allowlist of the network ci\n.*enforced on 2 of 2 hosts$/s);
+  expect(deleted).toMatch(/^- allowlist of network ci\n.*enforced on 2 of 2 hosts$/s);
   for (const url of [forbidden.ipv4, "example.net"]) expect(await gets("h2", url), url).toBe(true);
 });

@@ -60,8 +60,8 @@ function testWarnings(lab: ReturnType<typeof egressLab>, runtime: "docker" | "po
 
   test("weave ps shows a list only where one is in force", async () => {
     const listed = await sh("h1", "weave ps");
-    expect(listed).toMatch(/^db .* own list$/m);
-    expect(listed).toMatch(/^open .* no list$/m);
+    expect(listed).toMatch(/^db .* own allowlist$/m);
+    expect(listed).toMatch(/^open .* no allowlist$/m);
     expect(listed).not.toMatch(/^(app|free) /m);
   });
 

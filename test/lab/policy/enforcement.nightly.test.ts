@@ -94,10 +94,12 @@ test("a host that is being confined is not awaited, and one whose router is sile
 test("a mesh file that confines a host still reports that the host does not enforce the policies", async () => {
   const confined = { confinement: ["weave"] };
   const file = await lab.file("mesh.yaml", JSON.stringify({ version: 1, hosts: { h3: confined, h33: confined } }));
-  expect((await attempt("h1", `weave diff -f ${file}`)).stderr).toMatch(/restrictions are not confirmed by .*h3/);
+  expect((await attempt("h1", `weave diff -f ${file}`)).stderr).toMatch(/restrictions have not been confirmed by .*h3/);
   const { status, stdout, stderr } = await attempt("h1", `weave apply -f ${file}`);
   expect(stdout).toMatch(/h3: confinement.*! h3 has failed/s);
-  expect(stderr).toContain("this confinement has no effect until a host joins as h33");
+  expect(stderr).toContain(
+    "this confinement has no effect yet, and you will need to apply the file again, because no host named h33 has joined yet",
+  );
   expect([status, await open()]).toEqual([1, "h3"]);
 });
 

@@ -53,16 +53,16 @@ test("doctor, trace and the packets of DNS queries are not flows on either host,
 test("only an admin gets another host's record", async () => {
   expect(await recordsAt("h2", "all")).toMatchObject([{ state: "answered" }, { state: "refused", flows: [] }]);
   expect(await sh("h1", "weave flows --all-hosts h1c1")).toMatch(
-    /h1c1 \(h1\) +\S*h2c1 \(h2\) +tcp\/80 +yes .*watched for \d/s,
+    /h1c1 \(h1\) +\S*h2c1 \(h2\) +tcp\/80 +yes .*recorded flows for \d/s,
   );
-  expect(await sh("h2", "weave flows --all-hosts || echo $?")).toMatch(/h1 refused to answer.*\n6$/);
+  expect(await sh("h2", "weave flows --all-hosts || echo $?")).toMatch(/h1 rejected the request.*\n6$/);
 });
 
 test("--since chooses between the live table and the record, and is at most a week", async () => {
   const fieldsOf = async (...flags: string[]) => Object.keys(await lab.json<object>("h1", "flows", ...flags));
   expect(await fieldsOf("--since=30m")).toContain("countedMs");
   expect(await fieldsOf("--since=2h")).toEqual(["hosts"]);
-  expect(await sh("h1", "weave flows --since 1s")).not.toContain("watched for");
+  expect(await sh("h1", "weave flows --since 1s")).not.toContain("recorded flows for");
   // The router is younger than this period.
   expect(await sh("h1", "weave flows --since 59m")).toMatch(/ANSWERED.*h1c1/s);
   for (const flags of [["--since=8d"], ["--since=2h", "--follow"]])

@@ -113,7 +113,7 @@ describe.each(ways)("by the path $path, launched with $words", ({ path, words })
     const script = `for port in {2001..3100}; do echo more >/dev/udp/${busy}/$port; done; echo >/dev/udp/${quiet}/9`;
     await lab.ok("h1c1", "bash", "-c", script);
     await flowTo(lab, "h1", quiet, 9, () => true);
-    expect(await lab.ok("h1", "weave", "flows")).toMatch(/^1\d\d more with less traffic are not shown/m);
+    expect(await lab.ok("h1", "weave", "flows")).toMatch(/^1\d\d more connections with less traffic are not shown/m);
     expect(await lab.ok("h1", "weave", "flows", "nobody")).toContain('no connections that match "nobody"');
   });
 });

@@ -394,7 +394,7 @@ test("policy ls, policy explain and trace say that a network of Docker's own sta
   await replacePolicies(jail);
   await sh("h1", "docker network create own; docker run -d --network own --name both -l weave.namespace=n0 busybox");
   await sh("h1", "docker network connect weave both");
-  const note = "n0/both is also on its runtime's own network own, which stays outside all policies";
+  const note = "n0/both is also on its runtime's own network own, which no policy covers";
   await soon(() => says("h2", `weave policy explain both ${internet}:81`)).toContain(note);
   for (const line of ["policy ls", `trace both ${internet}:81`])
     expect(await says("h1", `weave ${line}`)).toContain(note);

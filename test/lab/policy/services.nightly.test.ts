@@ -161,7 +161,7 @@ test("trace and explain examine every replica, by the service's name or address"
     ]);
   expect(await traced("client web")).toEqual([0, "web reachable", "blue reachable", "green reachable"]);
   expect(await traced("client web:79")).toEqual([1, "web replica", "blue port_closed", "green port_closed"]);
-  expect(await outputOf(`policy explain ${client.name} web:80`)).toContain("to all 2 replicas of the service web");
+  expect(await outputOf(`policy explain ${client.name} web:80`)).toContain("to all 2 replicas of service web");
   // The tests of trace are not flows, although the host sees a replica's address in place of the one that was dialled.
   const tracer = await attach("h1", "tracer", "--label app=tracer");
   await lab.settled();

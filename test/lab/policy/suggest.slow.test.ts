@@ -90,7 +90,7 @@ test("the suggestion and the dry run print what the guide shows", async () => {
   await sh("h1", `docker exec ${containerOf("web")} sh -c 'ping -c1 -W20 db; ! wget -qO- db:22'`);
   const suggested = async () => sh("h1", inDirectory("weave policy suggest shop >shop.yaml; cat shop.yaml"));
   await expectShown("suggest", "h1# cat shop.yaml", async () => asInGuide(await suggested()), { timeoutMs: 60_000 });
-  for (const host of hosts) expect(await suggested()).toMatch(new RegExp(`^# .*${host}.* watched for \\d`, "m"));
+  for (const host of hosts) expect(await suggested()).toMatch(new RegExp(`^# .*${host}.* recorded flows for \\d`, "m"));
 
   expect(await lab.says("h1", inDirectory("weave apply --dry-run -f shop.yaml"))).toMatch(/would deny 1 of.* icmp /s);
   const tried = await attempt("h1", inDirectory("sed s/5432/5433/ shop.yaml | weave apply --dry-run -f -"));
@@ -134,8 +134,8 @@ test("a host that does not answer is named, the exit status says so, and the out
   expect((await attempt("h1", "weave policy suggest shoq")).status).toBe(4);
   await sh("h3", "weave stop");
   const { status, stdout, stderr } = await attempt("h1", inDirectory("weave policy suggest shop"));
-  expect([status, stderr]).toEqual([6, expect.stringContaining("h3 did not answer")]);
-  expect(stdout).toMatch(/^# INCOMPLETE: h3 did not answer/m);
+  expect([status, stderr]).toEqual([6, expect.stringContaining("h3 did not respond")]);
+  expect(stdout).toMatch(/^# INCOMPLETE: h3 did not respond/m);
   const applied = await sh("h1", `weave apply -f ${await lab.file("partial.yaml", stdout)}`);
-  expect(applied).toMatch(/^(~ policy shop\/suggested-|Nothing to change).*not checked: h3 did not answer/ms);
+  expect(applied).toMatch(/^(~ policy shop\/suggested-|Nothing to change).*not checked: h3 did not respond/ms);
 });

@@ -86,7 +86,7 @@ test("explain shows the destination before and after NAT, and the open ports", a
   expect(await sh("h1", `weave policy explain web ${host}:8082`)).toContain(
     `weave publish translates ${host}:8082 to ${addresses["api"]}:80 (api)`,
   );
-  expect(await sh("h1", `weave policy explain web ${host}`)).toMatch(/these ports only\n +TCP 8082 +leads to /);
+  expect(await sh("h1", `weave policy explain web ${host}`)).toMatch(/these ports only\n +TCP 8082 +forwarded to /);
   expect(await says("h1", "weave policy explain free h1:22")).toContain("denied on h1 (not_exposed)");
 });
 

@@ -141,7 +141,7 @@ describe("IPv6", () => {
     await add("old", "8082:80", { network: "back" });
     await soon(() => get(8082)).toBe(`old ${client}`);
     await lab.settled();
-    expect(await listed()).toMatch(/^8082.*active, IPv4 only$.*8082\/tcp refuses IPv6 clients: old has no IPv6/ms);
+    expect(await listed()).toMatch(/^8082.*active, IPv4 only$.*8082\/tcp rejects IPv6 clients: old has no IPv6/ms);
     expect(await get6(8082)).toBe("7");
   });
 

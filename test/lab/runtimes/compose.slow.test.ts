@@ -139,7 +139,7 @@ describe("the guide", () => {
   ] as const)("weave reset on %s, after %s, removes Docker's networks and the plugin", async ([host, before]) => {
     await sh(host, "docker run -d --name tenant --network weave busybox");
     await expect(sh(host, "weave reset")).rejects.toThrow(/exit status 5/);
-    expect(await sh(host, `${before}; weave reset --force`)).toContain("removed Docker's network store_back");
+    expect(await sh(host, `${before}; weave reset --force`)).toContain("removed Docker network store_back");
     expect(await sh(host, "docker network ls; ls /etc/docker/plugins; nft list tables; ip rule")).not.toMatch(
       /weave|\b6784\b/,
     );
