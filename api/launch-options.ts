@@ -87,12 +87,12 @@ const table = {
     help: "MTU of containers' interfaces, the same on all hosts; 576 to 9000, or auto (the underlay's MTU minus 124)",
   },
   "fast-path": {
-    value: "WHERE",
+    value: "MODE",
     default: "auto",
     help: "send packets with the kernel's VXLAN, on the UDP port after --port (6784; in a routed mesh by routes, IPIP or VXLAN on 6785): auto (if the mesh is not encrypted), trusted=CIDR,... (to hosts in these networks, without encryption) or off",
   },
   relay: {
-    value: "HOW",
+    value: "MODE",
     default: "on",
     help: "relay traffic between hosts that cannot reach each other: on, off, or a maximum rate such as 100mbit",
   },
@@ -131,7 +131,7 @@ const table = {
     help: "connect a pod only after its network policies have arrived through the API",
   },
   "expose-from": {
-    value: "ORIGINS",
+    value: "SOURCES",
     unset: "none",
     help: "interfaces and networks, separated by commas, whose machines may connect to containers through this host; those behind an interface also use this host's routes",
   },
@@ -146,7 +146,7 @@ const table = {
     help: "further addresses of the DNS server, for other machines; containers query 169.254.67.83",
   },
   "flood-filter": {
-    value: "HOW",
+    value: "METHOD",
     default: "nftables",
     help: "(experimental) drop floods from unknown senders to weave's ports: nftables, xdp (also in the network driver; starting and stopping the router may reset the link) or off",
   },
@@ -186,7 +186,7 @@ const table = {
     help: "log file, rotated at 10 MB with 5 old files; use - for standard error",
   },
   identity: {
-    value: "CHOICE",
+    value: "ACTION",
     unset: "refuse to start",
     help: "new: delete the stored identity, which is necessary on a copied disk; keep: use it although the hardware changed",
   },

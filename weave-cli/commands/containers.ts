@@ -8,7 +8,7 @@ const addressHelp =
 export function addCommands(program: Command): void {
   program.commandsGroup("Containers:");
   command(program, {
-    usage: "attach <words...>",
+    usage: "attach <container...>",
     summary: "Connect a container to the mesh",
     details: `CONTAINER is an id or name in podman, Docker or containerd, a process id, or the path or name of a network namespace. If it is on the network already, the command changes its settings and adds no interface. ${addressHelp}`,
     examples: [
@@ -87,7 +87,7 @@ export function addCommands(program: Command): void {
     .option("--name <NAME>", "DNS name on the mesh (default: the host's name)")
     .option("--network <NETWORK>", "the network (default: weave)")
     .option(
-      "--from <ORIGIN>",
+      "--from <SOURCE>",
       "let an interface or a network connect to containers; on the network weave, an interface also uses this host's routes; may be repeated",
       repeated,
     )

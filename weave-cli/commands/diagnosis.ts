@@ -57,7 +57,7 @@ export function addCommands(program: Command): void {
     .action(lazily(async () => (await import("../doctor/doctor.ts")).doctor));
 
   command(program, {
-    usage: "trace <ends...>",
+    usage: "trace <to...>",
     summary: "Test a connection, and explain why it fails",
     details:
       "Sends a real packet from FROM, a container of this host; default: the host itself. TO is a name or an address. Without a port it sends a ping. For a service it tests each ready replica, and all must answer. A denial has the same reason as in weave policy explain, and the command says so if the packet contradicts it. If FROM is on another host, no packet is sent. Exit status 0: TO answered; 1: it did not, or no packet was sent.",
@@ -84,10 +84,10 @@ export function addCommands(program: Command): void {
   }).action(lazily(async () => (await import("../status/ipam.ts")).explain));
 
   command(program, {
-    usage: "flows [ends...]",
+    usage: "flows [filters...]",
     summary: "List the connections of containers",
     details:
-      "Shows the last hour's connections of this host's containers, most traffic first: names, port, bytes in both directions, and the verdict when the connection began: allowed; denied, with the reason; or unknown, if there was no answer and only another host can tell. An outside address appears under the DNS name that the container resolved, and the visitors of a published port are one row. A restart of the router clears this list, but not the record on disk. If you give ENDS, only matching connections are shown: an address, or the name of a container, host or service, matches only itself, and any other text matches as a part of a name or address. With --denied, each row is followed by the weave egress command that would allow it, or by another remedy. Denied DNS queries are listed too, except those caused only by the search list in resolv.conf.\n\nWith --all-hosts, or with a --since of more than 1h, the list comes from the record, which has each distinct connection of the last week, latest first, without traffic counts. The text output also uses the record if --since reaches back before the router's start. Exit status 6 means that the record of a host is missing. --since selects connections by when they were last seen, and may include some that are up to a minute older; it does not change their traffic counts.",
+      "Shows the last hour's connections of this host's containers, most traffic first: names, port, bytes in both directions, and the verdict when the connection began: allowed; denied, with the reason; or unknown, if there was no answer and only another host can tell. An outside address appears under the DNS name that the container resolved, and the visitors of a published port are one row. A restart of the router clears this list, but not the record on disk. If you give FILTERS, only matching connections are shown: an address, or the name of a container, host or service, matches only itself, and any other text matches as a part of a name or address. With --denied, each row is followed by the weave egress command that would allow it, or by another remedy. Denied DNS queries are listed too, except those caused only by the search list in resolv.conf.\n\nWith --all-hosts, or with a --since of more than 1h, the list comes from the record, which has each distinct connection of the last week, latest first, without traffic counts. The text output also uses the record if --since reaches back before the router's start. Exit status 6 means that the record of a host is missing. --since selects connections by when they were last seen, and may include some that are up to a minute older; it does not change their traffic counts.",
     examples: [
       ["flows", ""],
       ["flows job --denied", "see what is denied, and how to allow it"],
@@ -119,10 +119,10 @@ export function addCommands(program: Command): void {
   }).action(lazily(async () => (await import("../diagnosis/map.ts")).map));
 
   command(program, {
-    usage: "events [names...]",
+    usage: "events [keywords...]",
     summary: "Follow the router's events",
     details:
-      "Events are changes of connections, paths, hosts, addresses and names. NAMES: only events with one of these words.",
+      "Events are changes of connections, paths, hosts, addresses and names. KEYWORDS: only events with one of these words.",
     examples: [
       ["events", ""],
       ["events connection path", ""],
@@ -152,7 +152,7 @@ export function addCommands(program: Command): void {
     .action(lazily(async () => (await import("../diagnosis/logs.ts")).logs));
 
   command(program, {
-    usage: "capture <words...>",
+    usage: "capture <container...>",
     summary: "Capture a container's packets, decrypted",
     details: "FILTER is a filter of tcpdump, which must be installed.",
     examples: [

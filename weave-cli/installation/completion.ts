@@ -45,8 +45,8 @@ const known: Readonly<Record<string, () => Promise<readonly string[]>>> = {
   "address|host": hosts,
   container: containers,
   containers,
-  words: containers,
-  ends: async () => [...(await hosts()), ...(await client().call("GET /v1/names")).names.map(({ name }) => name)],
+  to: hostsAndDnsNames,
+  filters: hostsAndDnsNames,
   view: async () => ["peers", "connections", "targets", "multicast", "ipam", "datapath"],
   policy: async () => (await client().call("GET /v1/policy")).policies.map(policyIdOf),
   service: async () => (await client().call("GET /v1/services")).map(({ name }) => name),
@@ -58,6 +58,10 @@ const client = () => new WeaveClient({ timeoutMs: 1_000 });
 
 async function hosts(): Promise<readonly string[]> {
   return (await client().call("GET /v1/status")).peers.map(({ name }) => name);
+}
+
+async function hostsAndDnsNames(): Promise<readonly string[]> {
+  return [...(await hosts()), ...(await client().call("GET /v1/names")).names.map(({ name }) => name)];
 }
 
 async function containers(): Promise<readonly string[]> {

@@ -105,9 +105,9 @@ function addLife(lab: Command): void {
       ["lab up --layout h2=two-uplinks", "h2 has a second uplink"],
     ],
   })
-    .option("--hosts <N>", "number of hosts: h1, h2, ...", "3")
-    .option("--containers <M>", "containers per host: h1c1, h1c2, ...", "1")
-    .addOption(new Option("--topology <SHAPE>", "which hosts have links").choices(topologies).default("full"))
+    .option("--hosts <COUNT>", "number of hosts: h1, h2, ...", "3")
+    .option("--containers <COUNT>", "containers per host: h1c1, h1c2, ...", "1")
+    .addOption(new Option("--topology <TOPOLOGY>", "which hosts have links").choices(topologies).default("full"))
     .addOption(
       new Option("--underlay <FAMILY>", "address families between the hosts").choices(underlays).default("both"),
     )
@@ -254,33 +254,47 @@ function addLinks(lab: Command): void {
   ] as const;
   link({ usage: "cut <from> <to>", summary: "Drop all packets between two hosts", details, examples: cuts }, labCut);
   link({ usage: "heal <from> <to>", summary: "Undo lab cut", examples: heals }, labHeal);
-  const effects: readonly (readonly [string, string, string, (text: string) => Partial<LineRule>])[] = [
-    ["loss", "Drop some of the packets between two hosts", "5%", (text) => ({ lossPpm: parsePercentPpm(text) })],
+  const effects: readonly (readonly [string, string, string, string, (text: string) => Partial<LineRule>])[] = [
+    [
+      "loss",
+      "percent",
+      "Drop some of the packets between two hosts",
+      "5%",
+      (text) => ({ lossPpm: parsePercentPpm(text) }),
+    ],
     [
       "delay",
+      "duration",
       "Delay packets between two hosts in each direction",
       "20ms",
       (text) => ({ delayUs: parseDurationUs(text) }),
     ],
     [
       "reorder",
+      "percent",
       "Reorder some of the packets between two hosts",
       "1%",
       (text) => ({ reorderPpm: parsePercentPpm(text) }),
     ],
     [
       "duplicate",
+      "percent",
       "Duplicate some of the packets between two hosts",
       "1%",
       (text) => ({ duplicatePpm: parsePercentPpm(text) }),
     ],
-    ["rate", "Limit the rate between two hosts", "10mbit", (text) => ({ rateBps: parseRateBps(text) })],
-    ["queue", "Let packets wait this long for a limited rate", "3s", (text) => ({ queueUs: parseDurationUs(text) })],
-    ["mtu", "Drop packets above a size between two hosts", "1400", (text) => ({ mtu: parseMtu(text) })],
+    ["rate", "rate", "Limit the rate between two hosts", "10mbit", (text) => ({ rateBps: parseRateBps(text) })],
+    [
+      "queue",
+      "duration",
+      "Let packets wait this long for a limited rate",
+      "3s",
+      (text) => ({ queueUs: parseDurationUs(text) }),
+    ],
+    ["mtu", "bytes", "Drop packets above a size between two hosts", "1400", (text) => ({ mtu: parseMtu(text) })],
   ];
-  for (const [name, summary, example, ruleOf] of effects) {
+  for (const [name, placeholder, summary, example, ruleOf] of effects) {
     const examples = [[`lab ${name} h1 h2 ${example}`, ""]] as const;
-    const placeholder = name === "delay" || name === "queue" ? "duration" : "value";
     const details = `${placeholder.toUpperCase()} 0 undoes it.`;
     const text = { usage: `${name} <from> <to> <${placeholder}>`, summary, details, examples };
     link(text, (choice, value) => labSetLine(choice, ruleOf(value)));
@@ -289,7 +303,7 @@ function addLinks(lab: Command): void {
 
 function addExec(lab: Command): void {
   labCommand(lab, {
-    usage: "exec <member> <words...>",
+    usage: "exec <host|container> <command...>",
     summary: "Run a program in a host or a container of the lab",
     examples: [
       ["lab exec h1 -- weave status", ""],
