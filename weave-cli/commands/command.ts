@@ -6,7 +6,7 @@ import { isExperimental, stableJsonPaths } from "./stable-core.ts";
 
 export interface CommandText {
   readonly usage: string;
-  /** A verb in the imperative and its object, at most 60 characters, without a full stop. */
+  /** A verb in the imperative and its object, at most 64 characters, without a period. */
   readonly summary: string;
   /** Sentences for the command's own help. */
   readonly details?: string;
@@ -14,6 +14,8 @@ export interface CommandText {
   readonly examples: readonly (readonly [string, string])[];
   /** Words in the command's output, with their meanings. */
   readonly terms?: { readonly title: string; readonly entries: readonly (readonly [string, string])[] };
+  /** The exit statuses that have a specific meaning for this command. */
+  readonly statuses?: Readonly<Record<number, string>>;
 }
 
 const experimentalWarning = "This command is experimental: a later version may change or remove it.";
@@ -53,14 +55,23 @@ export function argumentsText(made: Command): string {
 }
 
 function addWithHelp(parent: Command, text: CommandText): Command {
-  const { usage, summary, details, examples, terms } = text;
+  const { usage, summary, details, examples, terms, statuses } = text;
   const made = parent
     .command(usage)
     .summary(summary)
     .exitOverride()
     .helpCommand(false)
-    .configureHelp({ subcommandTerm: (child) => `${child.name()} ${argumentsText(child)}` })
-    .addHelpText("after", `${termsText(terms)}${examplesText(examples)}`);
+    .configureHelp({
+      subcommandTerm: (child) => `${child.name()} ${argumentsText(child)}`,
+      optionDescription: optionText,
+    })
+    .addHelpText("after", (): string =>
+      [
+        listText(made, terms?.title, terms?.entries),
+        listText(made, "Exit status", Object.entries(statuses ?? {})),
+        examplesText(examples),
+      ].join(""),
+    );
   const warning = isExperimental(fullName(made)) ? experimentalWarning : undefined;
   made.description([`${summary}.`, details, warning].filter((paragraph) => paragraph !== undefined).join("\n\n"));
   const [, ...placeholders] = usage.toUpperCase().replace(/[<>]/g, "").split(" ");
@@ -90,16 +101,33 @@ export function repeated(value: string, before: readonly string[] = []): readonl
   return [...before, value];
 }
 
-function termsText(terms: CommandText["terms"]): string {
-  if (terms === undefined) return "";
-  const width = maxOf(terms.entries.map(([term]) => term.length));
-  const lines = terms.entries.map(([term, what]) => `  ${term.padEnd(width)}  ${what}`);
-  return `${["", `${terms.title}:`, ...lines].join("\n")}\n`;
+/** Describes a flag, including its choices and its default. Commander's own description prints those as JSON. */
+export function optionText({
+  description,
+  argChoices,
+  defaultValue,
+  defaultValueDescription,
+  presetArg,
+  negate,
+}: Option): string {
+  const choices = argChoices === undefined ? "" : ` (${argChoices.slice(0, -1).join(", ")} or ${argChoices.at(-1)})`;
+  const fallback = defaultValue === undefined || negate ? "" : ` (default: ${defaultValueDescription ?? defaultValue})`;
+  const preset = presetArg === undefined ? "" : ` (${presetArg} if the value is omitted)`;
+  return `${description}${choices}${fallback}${preset}`.replace(") (default: ", "; default: ");
+}
+
+/** Formats a section of terms and their meanings, wrapped like the list of flags. Returns "" if there are none. */
+function listText(made: Command, title = "", entries: readonly (readonly [string, string])[] = []): string {
+  if (entries.length === 0) return "";
+  const help = new Help();
+  help.helpWidth = made.configureOutput().getOutHelpWidth?.() ?? 80;
+  const width = maxOf(entries.map(([term]) => term.length));
+  return ["", `${title}:`, ...entries.map(([term, what]) => help.formatItem(term, width, what, help)), ""].join("\n");
 }
 
 export function examplesText(examples: CommandText["examples"]): string {
   const width = maxOf(examples.map(([line]) => line.length));
-  const lines = examples.map(([line, what]) => `  weave ${what === "" ? line : `${line.padEnd(width)}   ${what}`}`);
+  const lines = examples.map(([line, what]) => `  weave ${what === "" ? line : `${line.padEnd(width)}  # ${what}`}`);
   return ["", "Examples:", ...lines].join("\n");
 }
 

@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
-import { textOf } from "../commands/command.ts";
+import { optionText, textOf } from "../commands/command.ts";
 import { exitStatuses } from "../exit-code.ts";
 
 export function writeManual(program: Command, directory: string): void {
@@ -31,7 +31,7 @@ export function pagesOf(command: Command, words: readonly string[] = [command.na
 function pageOf(command: Command, words: readonly string[], commands: readonly Command[]): string {
   const name = escaped(words.join("-"));
   const description = command.description();
-  const { examples = [], terms } = textOf(command) ?? {};
+  const { examples = [], terms, statuses = {} } = textOf(command) ?? {};
   const entries = (all: readonly (readonly [string, string])[]) =>
     all.flatMap(([term, what]) => [".TP", `.B ${escaped(term)}`, what === "" ? "\\&" : escaped(what)]);
   const section = (title: string, lines: readonly string[]) => (lines.length === 0 ? [] : [`.SH ${title}`, ...lines]);
@@ -46,13 +46,13 @@ function pageOf(command: Command, words: readonly string[], commands: readonly C
     ...section("COMMANDS", entries(commands.map((child) => [child.name(), child.summary()]))),
     ...section(
       "OPTIONS",
-      entries(command.options.filter(({ hidden }) => !hidden).map(({ flags, description: what }) => [flags, what])),
+      entries(command.options.filter(({ hidden }) => !hidden).map((option) => [option.flags, optionText(option)])),
     ),
     ...(terms === undefined ? [] : section(terms.title.toUpperCase(), entries(terms.entries))),
     ...section("EXAMPLES", entries(examples.map(([line, what]) => [`weave ${line}`, what]))),
     ...section(
       "EXIT STATUS",
-      entries(Object.values(exitStatuses).map(({ status, meaning }) => [String(status), meaning])),
+      entries(Object.values(exitStatuses).map(({ status, meaning }) => [String(status), statuses[status] ?? meaning])),
     ),
     "",
   ].join("\n");
