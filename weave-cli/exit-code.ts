@@ -7,17 +7,17 @@ import { cliErrors } from "./error.ts";
 import { labErrors } from "./lab/error.ts";
 
 export const exitStatuses = {
-  ok: { status: 0, meaning: "done" },
-  failed: { status: 1, meaning: "failed; see the message. For a check: denied, not enforced, or different" },
-  usage: { status: 2, meaning: "the command line, the configuration file or an argument is invalid" },
-  running: { status: 3, meaning: "a router with other options, or a lab with this name, is already running" },
+  ok: { status: 0, meaning: "success" },
+  failed: { status: 1, meaning: "failure; for a check, the result is denied, not enforced or different" },
+  usage: { status: 2, meaning: "invalid command line, argument or configuration file" },
+  running: { status: 3, meaning: "the router is already running with different options, or the lab already exists" },
   unknown: { status: 4, meaning: "unknown container, pod, policy, name, host or lab" },
-  refused: { status: 5, meaning: "refused because of a conflict, such as an address in use" },
-  timeout: { status: 6, meaning: "no answer in time, or an incomplete one, often because of other hosts" },
-  unreachable: { status: 7, meaning: "no router answers on this host" },
-  forbidden: { status: 8, meaning: "permission denied: run as root or as a member of the group weave" },
-  unavailable: { status: 9, meaning: "a program, a kernel feature or the state directory is missing or unusable" },
-  undecided: { status: 10, meaning: "weave cannot tell whether the connection may pass" },
+  refused: { status: 5, meaning: "the request conflicts with the current state, such as an address in use" },
+  timeout: { status: 6, meaning: "the request timed out or the result is incomplete, often due to other hosts" },
+  unreachable: { status: 7, meaning: "the router on this host is not running or not responding" },
+  forbidden: { status: 8, meaning: "permission denied; run as root or as a member of the weave group" },
+  unavailable: { status: 9, meaning: "a required program, kernel feature or state directory is missing or unusable" },
+  undecided: { status: 10, meaning: "weave cannot determine whether the connection is allowed" },
   fault: { status: 70, meaning: "internal error; please file a bug with the output of weave report" },
 } as const;
 

@@ -12,7 +12,7 @@ import { exitStatuses, exitStatusText } from "./exit-code.ts";
 import { note, reportError } from "./output.ts";
 
 /** The quick start at the top of `weave --help`. README.md has the same lines. */
-const firstSteps = `Connect two containers, encrypted and by name:
+const firstSteps = `Quick start: connect containers on two hosts by name, with encryption.
   host1# weave launch
   host1# weave invite
   host2# weave join TOKEN
@@ -22,14 +22,14 @@ const firstSteps = `Connect two containers, encrypted and by name:
 
 /** The grammar in brief, at the end of `weave --help`. CONTRIBUTING.md has all of its rules. */
 const grammar = `
-Commands that manage things take a verb: ls, show, add or rm. To grant a host a
-permission or take it back, use approve or revoke, followed by the host:
+Commands that manage resources take a verb such as ls, show, add or rm. To grant
+or revoke a host's permission, use approve or revoke followed by the host:
   weave route add 192.168.5.0/24
   weave route approve office 192.168.5.0/24
   weave publish add web 8080:80
 
-Run weave COMMAND --help for details and examples, or weave --help-all for a
-summary of every command and the exit statuses.`;
+Run weave COMMAND --help for details and examples, or weave --help-all to list
+all commands and exit statuses.`;
 
 /** The commands that need the subcommands of `weave lab`. The lab's code is loaded only for these commands. */
 const needLab = ["lab", "man", "complete-words"];
@@ -38,8 +38,8 @@ const needLab = ["lab", "man", "complete-words"];
 async function buildProgram(first: string): Promise<Command> {
   const program = new Command("weave")
     .usage("COMMAND")
-    .summary("Connect containers on many hosts")
-    .description("An encrypted network for containers on many hosts, without a central server.")
+    .summary("Connect containers across hosts")
+    .description("An encrypted network for containers across hosts, with no central server.")
     .configureHelp({ showGlobalOptions: false, subcommandTerm: (command) => command.name() })
     // `run` reports the parser's errors, with more help than commander gives.
     .configureOutput({ outputError: () => {} })
@@ -54,7 +54,7 @@ async function buildProgram(first: string): Promise<Command> {
     const { prepareLabCommand } = await import("./lab-command/prepare.ts");
     addLab(program).hook("preAction", prepareLabCommand);
   } else program.command("lab").summary("Run a mesh of virtual hosts on this machine");
-  return program.addOption(new Option("-V, --version", "the same as weave version").hideHelp());
+  return program.addOption(new Option("-V, --version", "same as weave version").hideHelp());
 }
 
 /**
@@ -116,7 +116,7 @@ for (const stream of [process.stdout, process.stderr]) {
 // If the event loop runs empty before the command is done, Node would exit silently with status 0. Report that as a
 // bug.
 const unfinished = () => {
-  note("weave: the command ended before its work was done. Please report this as a bug");
+  note("weave: the command exited before finishing its work; please report this as a bug");
   process.exit(exitStatuses.fault.status);
 };
 process.once("beforeExit", unfinished);

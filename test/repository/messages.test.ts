@@ -90,7 +90,7 @@ function stringsIn(node: unknown): readonly string[] {
 
 /** From `weave` to the next punctuation. An unknown first word counts only where a sentence introduces a command. */
 function commandLinesIn(text: string): readonly (readonly string[])[] {
-  return [...text.matchAll(/(?<![\w/.-]|kubectl -n )weave (?=([a-z].*?)(?:[,;`()\n]|[.:](?: |$)| {2}|$))/g)].flatMap(
+  return [...text.matchAll(/(?<![\w/.-]|kubectl -n )weave (?=([a-z].*?)(?:[,;`()\n]|[.:](?:\s|$)| {2}|$))/g)].flatMap(
     (found) => {
       const words = (found[1] ?? "").replace(/(?<=^lab \w+)VALUE/, "").split(" ");
       const isKnown = program.commands.some((one) => one.name() === words[0]);

@@ -7,19 +7,19 @@ import { withWaitOptions } from "./wait-options.ts";
 export function addCommands(program: Command): void {
   const admin = noun(program, {
     usage: "admin",
-    summary: "Manage the mesh's admins and its recovery phrase",
+    summary: "List, add and remove admins; rotate the recovery phrase",
     details:
-      "Admins are the hosts that can invite and remove hosts and set policies. The recovery phrase lets any member become an admin, even if all admins are lost.",
+      "Admins are the hosts that can invite and remove hosts and set policies. With the recovery phrase, any member can become an admin, even if all admins have been lost.",
     examples: [
       ["admin add", "make this host an admin"],
-      ["admin rm host1", "take over from the admin host1"],
+      ["admin rm host1", "demote host1 and take over from it"],
       ["admin rotate", "replace a lost or stolen recovery phrase"],
     ],
   });
 
   command(admin, {
     usage: "ls",
-    summary: "List the admins",
+    summary: "List the admin hosts",
     examples: [["admin ls", ""]],
   }).action(lazily(async () => (await import("../membership/admin.ts")).list));
 
@@ -27,7 +27,7 @@ export function addCommands(program: Command): void {
     usage: "add [host]",
     summary: "Make this host an admin, using the recovery phrase",
     details:
-      "Run it on the host that should become an admin; HOST, if given, must be that host. The command prompts for the recovery phrase. If the phrase itself is lost or stolen, use weave admin rotate.",
+      "Run this command on the host that you want to make an admin. If you specify HOST, it must be that host. The command prompts for the recovery phrase.\n\nIf the phrase itself has been lost or stolen, use weave admin rotate instead.",
     examples: [["admin add", ""]],
   })
     .option("--phrase-file <FILE>", "read the recovery phrase from FILE")
@@ -36,10 +36,10 @@ export function addCommands(program: Command): void {
   withWaitOptions(
     command(admin, {
       usage: "rm <hosts...>",
-      summary: "Demote admins to ordinary members, and take over from them",
+      summary: "Demote admins to ordinary members and take over from them",
       details:
-        "Run it on any other member. The command prompts for the recovery phrase. If this host is not an admin yet, it becomes one in the same step, so you can replace an admin that is lost or stolen. Either all HOSTS are demoted, or none.\n\nThis host takes over the members that it knows of, so choose a host that is connected to most others. A demoted admin is still a member: to lock it out, run weave host rm as well.",
-      examples: [["admin rm host1", "this host replaces host1 as an admin"]],
+        "Run this command on any member other than the ones you are demoting. It prompts for the recovery phrase. If this host is not yet an admin, it becomes one in the same step, so you can replace an admin that has been lost or stolen. The change is atomic: either all HOSTS are demoted or none are.\n\nThis host takes over only the members that it knows about, so choose a host that is connected to most of the others. A demoted admin remains a member. To lock it out, also run weave host rm.",
+      examples: [["admin rm host1", "replace host1 with this host as an admin"]],
     }),
   )
     .option("--phrase-file <FILE>", "read the recovery phrase from FILE")
@@ -47,9 +47,9 @@ export function addCommands(program: Command): void {
 
   command(admin, {
     usage: "rotate",
-    summary: "Replace the recovery phrase, and become the only admin",
+    summary: "Replace the recovery phrase and become the only admin",
     details:
-      "Use it if the recovery phrase is lost or stolen, or to move a mesh from a password to invitations. It does not need the old phrase. It demotes all other admins and cancels all invitations, but removes no members.\n\nThe command prints a weave admin trust command to run on every other host. Until then, a host still trusts the old phrase and the old admins.",
+      "Use this command if the recovery phrase has been lost or stolen, or to switch a mesh from a password to invitations. You do not need the old phrase. All other admins are demoted and all invitations are removed, but every host remains a member.\n\nThe output includes a weave admin trust command, which you must run on every other host. Until you do, those hosts continue to trust the old phrase and the old admins.",
     examples: [["admin rotate", ""]],
   }).action(lazily(async () => (await import("../membership/admin.ts")).rotate));
 
@@ -57,7 +57,7 @@ export function addCommands(program: Command): void {
     usage: "trust <fingerprint>",
     summary: "Trust the new recovery phrase from weave admin rotate",
     details:
-      "Run it on every other host after weave admin rotate, which prints FINGERPRINT. This host then stops trusting the old phrase and the old admins.",
+      "After weave admin rotate, run this command on every other host with the FINGERPRINT that was printed. The host then stops trusting the old phrase and the old admins.",
     examples: [["admin trust FINGERPRINT", ""]],
   }).action(lazily(async () => (await import("../membership/admin.ts")).trust));
 }

@@ -7,36 +7,41 @@ import { command, lazily } from "./command.ts";
 import { durationOption } from "./duration-option.ts";
 
 export function addCommands(program: Command): void {
-  program.commandsGroup("Status and diagnosis:");
+  program.commandsGroup("Monitoring and troubleshooting:");
   command(program, {
     usage: "status [view]",
-    summary: "Show the hosts, the path to each, and warnings",
+    summary: "Show all hosts, the path to each, and any warnings",
     details:
-      "VIEW is peers, connections, targets, multicast, ipam or datapath. These views are experimental, and show details of this host. In the table, ? means that the host has not answered yet. The column ENCRYPTED appears if a path is not encrypted, and VERSION if the hosts run different versions.",
+      "VIEW is peers, connections, targets, multicast, ipam or datapath. These views show details about this host and are experimental.\n\nIn the table of hosts, ? means that a host has not responded yet. The ENCRYPTED column appears only if a path is unencrypted, and the VERSION column only if hosts are running different versions.",
+    statuses: {
+      0: "with --ready: the host is ready",
+      1: "with --ready: the host is not ready",
+      7: "the router is not running",
+    },
     terms: {
       title: "Paths",
       entries: [
-        ["direct", "packets go straight to the host, also through NATs"],
+        ["direct", "packets go directly to the host, even through NAT"],
         ["relayed", "another host forwards the packets"],
-        ["TCP fallback", "UDP is blocked, so packets take the routers' connection, which is slow"],
-        ["idle", "the first packet opens a path; weave trace HOST tests it"],
-        ["unreachable", "the host's router runs, but packets do not arrive"],
-        ["down", "the host does not answer"],
+        ["TCP fallback", "UDP is blocked, so packets use the TCP connection between the routers, which is slow"],
+        ["idle", "a path will open when the first packet is sent; run weave trace HOST to test it"],
+        ["unreachable", "the host's router is running, but packets are not getting through"],
+        ["down", "the host is not responding"],
       ],
     },
     examples: [
       ["status", ""],
-      ["status connections", "why a host is not connected"],
-      ["status multicast", "groups, their listeners and rates"],
+      ["status connections", "find out why a host is not connected"],
+      ["status multicast", "list multicast groups with their listeners and rates"],
       ["status ipam --json", ""],
-      ["status --ready --wait 30s", "wait up to 30 s until packets pass, names work and changes are applied"],
+      ["status --ready --wait 30s", "wait up to 30 seconds for the host to be ready"],
     ],
   })
-    .option("--ready", "only check whether packets pass and names work. Exit status 0: yes; 1: no; 7: no router runs")
+    .option("--ready", "only check whether the host is ready, meaning that traffic is flowing and DNS is working")
     .addOption(
       durationOption(
         "--wait",
-        "wait until the host is ready and the router has applied all changes that it has received",
+        "wait up to this long for the host to be ready and for the router to apply all the changes it has received",
         { max: "1h" },
       ),
     )
@@ -46,11 +51,16 @@ export function addCommands(program: Command): void {
     usage: "doctor",
     summary: "Check this host and the mesh for problems",
     details:
-      "Each finding has the reason and what to do. FAIL: something does not work. WARN: something works badly or not always. NOT CHECKED: doctor could not make this check. Exit status 1: at least one FAIL or WARN; otherwise 7 if no router answers, and else 0.",
+      "Each finding explains the problem and how to fix it. FAIL means that something is broken, WARN means that something is degraded or unreliable, and NOT CHECKED means that the check could not be run.",
+    statuses: {
+      0: "no problems were found",
+      1: "at least one check reported FAIL or WARN",
+      7: "no problems were found, but the router is not responding",
+    },
     terms: { title: "Findings", entries: Object.entries(diagnoses) },
     examples: [
       ["doctor", ""],
-      ["doctor --json", "with the fields code, level, what, why, next"],
+      ["doctor --json", "each finding has the fields code, level, what, why and next"],
     ],
   })
     .option("-v, --verbose", "also list the checks that passed")
@@ -58,25 +68,34 @@ export function addCommands(program: Command): void {
 
   command(program, {
     usage: "trace <to...>",
-    summary: "Test a connection, and explain why it fails",
+    summary: "Test a connection and explain why it fails",
     details:
-      "Sends a real packet from FROM, a container of this host; default: the host itself. TO is a name or an address. Without a port it sends a ping. For a service it tests each ready replica, and all must answer. A denial has the same reason as in weave policy explain, and the command says so if the packet contradicts it. If FROM is on another host, no packet is sent. Exit status 0: TO answered; 1: it did not, or no packet was sent.",
+      "Sends a real packet from FROM to TO. FROM is a container on this host, and defaults to the host itself. If FROM is on another host, no packet is sent. TO is a name or an address. If you omit the port, the command sends a ping. If TO is a service, every ready replica is tested, and all of them must respond.\n\nIf the connection is denied, the command gives the same reason as weave policy explain. It also tells you if the actual result contradicts that verdict.",
+    statuses: {
+      0: "TO responded",
+      1: "TO did not respond, or no packet was sent",
+    },
     examples: [
-      ["trace web db:5432", "from a container to a port"],
-      ["trace web db", "also lists the ports that policies allow"],
-      ["trace printer:631", "from this host, by a route"],
-      ["trace office", "the path to a host, and why it was chosen"],
+      ["trace web db:5432", "test a port from container web"],
+      ["trace web db", "ping, and list the ports that policies allow"],
+      ["trace printer:631", "test a machine behind a route from this host"],
+      ["trace office", "show the path to a host and why it was chosen"],
     ],
   })
     .usage("[options] [FROM] TO[:PORT]")
-    .addOption(new Option("--protocol <PROTOCOL>", "protocol of the connection").choices(["tcp", "udp"]).default("tcp"))
+    .addOption(new Option("--protocol <PROTOCOL>", "protocol to test").choices(["tcp", "udp"]).default("tcp"))
     .action(lazily(async () => (await import("../trace/trace.ts")).trace));
 
   command(program, {
     usage: "ipam <address|host>",
-    summary: "Explain who owns and uses an address, or what a host owns",
+    summary: "Show who owns and uses an address, or what a host owns",
     details:
-      "Shows how the owner got the address, the container that has it, and conflicts. Exit status 0: no problem; 1: action needed; 4: unknown host. See also weave status ipam.",
+      "Shows how the owning host obtained the address, which container is using it, and any conflicts. For an overview, run weave status ipam.",
+    statuses: {
+      0: "no problems were found",
+      1: "a problem needs your attention",
+      4: "the host is unknown",
+    },
     examples: [
       ["ipam 10.32.0.5", ""],
       ["ipam host3", ""],
@@ -85,44 +104,47 @@ export function addCommands(program: Command): void {
 
   command(program, {
     usage: "flows [filters...]",
-    summary: "List the connections of containers",
+    summary: "List containers' recent connections, allowed and denied",
     details:
-      "Shows the last hour's connections of this host's containers, most traffic first: names, port, bytes in both directions, and the verdict when the connection began: allowed; denied, with the reason; or unknown, if there was no answer and only another host can tell. An outside address appears under the DNS name that the container resolved, and the visitors of a published port are one row. A restart of the router clears this list, but not the record on disk. If you give FILTERS, only matching connections are shown: an address, or the name of a container, host or service, matches only itself, and any other text matches as a part of a name or address. With --denied, each row is followed by the weave egress command that would allow it, or by another remedy. Denied DNS queries are listed too, except those caused only by the search list in resolv.conf.\n\nWith --all-hosts, or with a --since of more than 1h, the list comes from the record, which has each distinct connection of the last week, latest first, without traffic counts. The text output also uses the record if --since reaches back before the router's start. Exit status 6 means that the record of a host is missing. --since selects connections by when they were last seen, and may include some that are up to a minute older; it does not change their traffic counts.",
+      "Lists the connections that containers on this host had in the last hour, busiest first. Each row shows the names of both endpoints, the port, the bytes in each direction, and the verdict at the time the connection was opened. The verdict is allowed, denied (with the reason), or unknown if there was no reply and only another host can tell why. External addresses appear under the DNS name that the container resolved, and all external clients of a published port share one row. Restarting the router clears this list, but not the history on disk.\n\nFILTERS limit the output to matching connections. An address, or the name of a container, host or service, must match exactly. Any other text matches part of a name or address.\n\nWith --denied, each row is followed by the weave egress command that would allow the connection, or by another fix. Denied DNS queries are also listed, except those caused only by the search list in resolv.conf.\n\nWith --all-hosts, or with --since longer than 1h, the list comes from the history on disk. The history contains every distinct connection from the last week, most recent first, without traffic counts. Text output also uses the history if --since goes back to before the router started.\n\nThe --since flag selects connections by when they were last seen, and may include some that are up to a minute older. It does not affect their traffic counts.",
+    statuses: {
+      6: "a host's history is missing",
+    },
     examples: [
       ["flows", ""],
-      ["flows job --denied", "see what is denied, and how to allow it"],
+      ["flows job --denied", "see what was denied and how to allow it"],
       ["flows --denied --follow", "watch denials as they happen"],
       ["flows db --since 7d", ""],
       ["flows --all-hosts --since 10m", ""],
     ],
   })
-    .option("--denied", "list only denied connections, latest first, each with its remedy")
+    .option("--denied", "list only denied connections, most recent first, with a suggested fix for each")
     .option(
       "-f, --follow",
-      "keep running, and print a row for each new attempt or traffic; with --json, one object per line",
+      "keep running and print a row for each new attempt or new traffic; with --json, print one object per line",
     )
     .addOption(
-      durationOption("--since", "list the connections seen in this period, up to 7d (default: 1h)", {
+      durationOption("--since", "how far back to look, up to 7d (default: 1h)", {
         min: "1s",
         max: "7d",
       }),
     )
-    .addOption(new Option("--all-hosts", "list the connections of all hosts; only for an admin").conflicts("follow"))
+    .addOption(new Option("--all-hosts", "list connections on all hosts; requires an admin host").conflicts("follow"))
     .action(lazily(async () => (await import("../diagnosis/flows.ts")).flows));
 
   command(program, {
     usage: "map",
     summary: "Print a link to a map of the mesh",
     details:
-      "The link is for a browser on this host. It works once, within five minutes. For a browser on another machine, first run `ssh -N -L 6785:127.0.0.1:6785 HOST` there.",
+      "Open the link in a browser on this host. The link works only once and expires after five minutes.\n\nTo use a browser on another machine, first run `ssh -N -L 6785:127.0.0.1:6785 HOST` on that machine.",
     examples: [["map", ""]],
   }).action(lazily(async () => (await import("../diagnosis/map.ts")).map));
 
   command(program, {
     usage: "events [keywords...]",
-    summary: "Follow the router's events",
+    summary: "Stream events from the router",
     details:
-      "Events are changes of connections, paths, hosts, addresses and names. KEYWORDS: only events with one of these words.",
+      "Prints changes to connections, paths, hosts, addresses and DNS names as they happen. If you specify KEYWORDS, only events whose name contains one of them are printed.",
     examples: [
       ["events", ""],
       ["events connection path", ""],
@@ -131,30 +153,28 @@ export function addCommands(program: Command): void {
 
   command(program, {
     usage: "logs",
-    summary: "Print the router's log",
+    summary: "Show the router's log",
     details: "By default, the router does not log debug messages. To turn them on, run weave set --log-level debug.",
     examples: [
       ["logs -n 50", ""],
       ["logs -f", ""],
-      ["logs --level warn --since 1h", "warnings and errors of the last hour"],
+      ["logs --level warn --since 1h", "show warnings and errors from the last hour"],
     ],
   })
-    .option("-f, --follow", "wait for new lines")
-    .option("-n, --tail <N>", "show only the last N lines that match, or all", parseTail)
-    .addOption(new Option("--level <LEVEL>", "show only lines of this level and above").choices(logLevelNames))
+    .option("-f, --follow", "keep printing new lines as they are logged")
+    .option("-n, --tail <N>", 'show only the last N matching lines; N is a number or "all"', parseTail)
+    .addOption(new Option("--level <LEVEL>", "show only lines at this level or above").choices(logLevelNames))
     .addOption(
-      durationOption(
-        "--since",
-        "show only lines newer than this, such as 30m or 2d, including those in rotated files",
-        { max: "366d" },
-      ),
+      durationOption("--since", "how far back to look, such as 30m or 2d; rotated log files are included", {
+        max: "366d",
+      }),
     )
     .action(lazily(async () => (await import("../diagnosis/logs.ts")).logs));
 
   command(program, {
     usage: "capture <container...>",
-    summary: "Capture a container's packets, decrypted",
-    details: "FILTER is a filter of tcpdump, which must be installed.",
+    summary: "Capture a container's packets in decrypted form",
+    details: "FILTER is a tcpdump filter expression. This command requires tcpdump.",
     examples: [
       ["capture web port 80", ""],
       ["capture web --write web.pcap", ""],
@@ -163,16 +183,16 @@ export function addCommands(program: Command): void {
   })
     .usage("[options] CONTAINER [FILTER...]")
     .option("-w, --write <FILE>", "write a pcap file; use - for standard output")
-    .option("--interface <NAME>", "the container's interface, if it has several")
+    .option("--interface <NAME>", "interface to capture on, if the container has more than one")
     .action(lazily(async () => (await import("../containers/capture.ts")).capture));
 
   command(program, {
     usage: "report [file]",
     summary: "Create a support archive",
     details:
-      "It contains the router's state, doctor's findings, logs, and the host's addresses, routes and firewall rules, but no secrets of weave. Read it before you publish it. With --json: prints only the router's state, and creates no archive.",
+      "The archive contains the router's state, the findings of weave doctor, the logs, and the host's addresses, routes and firewall rules. It contains none of weave's secrets, but you should still review it before sharing it.\n\nWith --json, the command prints only the router's state and does not create an archive.",
     examples: [
-      ["report", "weave-HOST-TIME.tar.gz"],
+      ["report", "create weave-HOST-TIME.tar.gz"],
       ["report --json | jq .status.peers", ""],
     ],
   }).action(lazily(async () => (await import("../diagnosis/report.ts")).report));

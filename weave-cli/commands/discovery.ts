@@ -5,21 +5,21 @@ import { command, lazily, noun } from "./command.ts";
 export function addCommands(program: Command): void {
   const discovery = noun(program, {
     usage: "discovery",
-    summary: "Let a proxy or monitor see containers on all hosts",
+    summary: "Let a proxy or monitor discover containers on all hosts",
     details:
-      "This host serves a read-only subset of Docker's API for a network. Mount it in place of Docker's socket, and Traefik, caddy-docker-proxy or Prometheus finds the network's containers on this host and on the hosts that you approve. A container is listed only if it has the label weave.share-labels=true.",
+      "This host serves a read-only subset of the Docker API for a network. If you mount that socket instead of the Docker socket, Traefik, caddy-docker-proxy or Prometheus can discover the network's containers on this host and on any hosts that you approve. Only containers with the weave.share-labels=true label are listed.",
     examples: [
-      ["discovery add shop", "on the proxy's host"],
-      ["discovery approve home shop", "list the containers of the host home too"],
+      ["discovery add shop", "run on the proxy's host"],
+      ["discovery approve home shop", "also list the containers on host home"],
       ["discovery show shop", ""],
     ],
   });
 
   command(discovery, {
     usage: "add <network>",
-    summary: "Serve a network's containers through Docker's API",
+    summary: "Serve a network's containers through the Docker API",
     details:
-      "Run it on the proxy's host. It prints the lines for your Compose file. At first only this host's containers are listed. The network need not exist yet, and may be removed and created again. The setting persists across reboots.",
+      "Run this command on the proxy's host. It prints the lines to add to your Compose file. Initially, only containers on this host are listed.\n\nThe network does not have to exist yet, and you can remove and recreate it later. The change persists across reboots.",
     examples: [["discovery add shop", ""]],
   }).action(lazily(async () => (await import("../networks/discovery.ts")).add));
 
@@ -30,40 +30,40 @@ export function addCommands(program: Command): void {
     terms: {
       title: "States of approved hosts",
       entries: [
-        ["unreachable", "this host has no connection to it"],
-        ["confined", "it may not use the network, so its containers are not listed"],
-        ["removed", "it has left the mesh"],
-        ["replaced", "a host with another key has taken its name, and is not trusted until you approve it"],
+        ["unreachable", "this host has no connection to the host"],
+        ["confined", "the host is not allowed to use the network, so its containers are not listed"],
+        ["removed", "the host has left the mesh"],
+        ["replaced", "a host with a different key has taken the name, and is not trusted until you approve it"],
       ],
     },
   }).action(lazily(async () => (await import("../networks/discovery.ts")).list));
 
   command(discovery, {
     usage: "show <network>",
-    summary: "Show which containers are listed, and why others are not",
-    details: "It does not print labels, because they may hold secrets.",
+    summary: "Show which containers are listed and why others are not",
+    details: "Labels are not shown, because they may contain secrets.",
     examples: [["discovery show shop", ""]],
   }).action(lazily(async () => (await import("../networks/discovery.ts")).show));
 
   command(discovery, {
     usage: "rm <network...>",
-    summary: "Stop serving networks",
-    details: "It also deletes their approvals, and this host's copy of other hosts' labels.",
+    summary: "Stop serving networks through the Docker API",
+    details: "This also deletes the networks' approvals and this host's copy of the labels from other hosts.",
     examples: [["discovery rm shop", ""]],
   }).action(lazily(async () => (await import("../networks/discovery.ts")).remove));
 
   command(discovery, {
     usage: "approve <host> <network>",
-    summary: "List another host's containers too",
+    summary: "Include another host's containers in the listing",
     details:
-      "Run it on the proxy's host. Approve only a host that you trust with all of the proxy's sites: its labels configure the proxy, so root on that host can take over any site, and make the proxy connect to anything that the proxy reaches. The approval is bound to the host's key. A new host with the same name needs a new approval.",
+      "Run this command on the proxy's host. Approve a host only if you trust it with every site that the proxy serves. Its labels configure the proxy, so root on that host can take over any site and make the proxy connect to anything that the proxy can reach.\n\nThe approval is tied to the host's key, so a new host with the same name must be approved again.",
     examples: [["discovery approve home shop", ""]],
   }).action(lazily(async () => (await import("../networks/discovery.ts")).approve));
 
   command(discovery, {
     usage: "revoke <host> <network>",
     summary: "Stop listing a host's containers",
-    details: "It also deletes this host's copy of their labels.",
+    details: "This also deletes this host's copy of those containers' labels.",
     examples: [["discovery revoke home shop", ""]],
   }).action(lazily(async () => (await import("../networks/discovery.ts")).revoke));
 }

@@ -7,8 +7,8 @@ import { withWaitOptions } from "./wait-options.ts";
 export function addCommands(program: Command): void {
   const dns = noun(program, {
     usage: "dns",
-    summary: "Manage the names of the mesh",
-    details: "Containers get their names automatically. Use these commands for further names.",
+    summary: "List, add, remove and look up DNS names",
+    details: "Containers are given DNS names automatically. Use these commands to manage additional names.",
     examples: [
       ["dns ls", ""],
       ["dns add www web", ""],
@@ -17,30 +17,34 @@ export function addCommands(program: Command): void {
 
   command(dns, {
     usage: "ls",
-    summary: "List the names of all hosts, and the approvals",
+    summary: "List DNS names and approvals on all hosts",
     examples: [["dns ls", ""]],
   }).action(lazily(async () => (await import("../networks/dns.ts")).list));
 
   command(dns, {
     usage: "add <name> <target...>",
-    summary: "Add a DNS name for a container or for addresses",
+    summary: "Add a DNS name for a container or for IP addresses",
     details:
-      "NAME is a name such as db or db.weave.internal. TARGET is one container, or one or more addresses. If you give both, the name resolves only to these addresses, and is removed with the container. If this host is not an admin, a wildcard or an address outside the mesh needs weave dns approve first.",
+      "NAME is a DNS name such as db or db.weave.internal. TARGET is either one container or one or more addresses. If you specify both, the name resolves only to those addresses and is removed along with the container.\n\nUnless this host is an admin, a wildcard name or an address outside the mesh must first be approved with weave dns approve.",
     examples: [
-      ["dns add www web", "www.weave.internal, for the container web"],
-      ["dns add printer 192.0.2.7", "for a machine outside the mesh"],
-      ["dns add '*.apps' web", "all names below apps.weave.internal"],
-      ["dns add www web --service http=8080", "an SRV record: _http._tcp.www"],
+      ["dns add www web", "point www.weave.internal to container web"],
+      ["dns add printer 192.0.2.7", "name a machine outside the mesh"],
+      ["dns add '*.apps' web", "match every name under apps.weave.internal"],
+      ["dns add www web --service http=8080", "add an SRV record for _http._tcp.www"],
     ],
   })
-    .option("--service <NAME=PORT>", "a service and its port, such as http=8080 or dns/udp=53; repeatable", repeated)
+    .option(
+      "--service <NAME=PORT>",
+      "add an SRV record for this service and port, such as http=8080 or dns/udp=53; repeatable",
+      repeated,
+    )
     .action(lazily(async () => (await import("../networks/dns.ts")).add));
 
   command(dns, {
     usage: "rm <name...>",
     summary: "Remove DNS names that this host added",
     details:
-      "Removes names that were added on this host with weave dns add or weave attach --name NAME. To remove a name that a container got automatically or from a label, use --container.",
+      "Removes names that were added on this host with weave dns add or weave attach --name NAME. To remove a name that was assigned to a container automatically or by a label, use --container.",
     examples: [
       ["dns rm www", ""],
       ["dns rm www --container web", "other containers keep the name"],
@@ -53,34 +57,38 @@ export function addCommands(program: Command): void {
 
   command(dns, {
     usage: "approve <host> <name>",
-    summary: "Reserve a name for a host, and let the host add it",
+    summary: "Reserve a DNS name for a host and allow the host to add it",
     details:
-      "Run it on an admin. The host can then add NAME, also a wildcard, with addresses of its own, and with any address outside the mesh. If the host may use the network weave, NAME no longer leads to other hosts' containers there. weave dns ls lists the approvals.",
+      "Run this command on an admin host. HOST can then add NAME, which may be a wildcard, and point it to its own addresses or to any address outside the mesh. If HOST is allowed to use the default network, NAME stops resolving to other hosts' containers on that network.\n\nTo list approvals, run weave dns ls.",
     examples: [
       ["dns approve server '*.apps'", ""],
-      ["dns approve server xmpp.meet.jitsi", "a container's alias outside the mesh's domain"],
-      ["dns approve office printer", "then, on office: weave dns add printer 192.0.2.7"],
+      ["dns approve server xmpp.meet.jitsi", "allow a container alias outside the mesh domain"],
+      ["dns approve office printer", "then run on office: weave dns add printer 192.0.2.7"],
     ],
   }).action(lazily(async () => (await import("../networks/dns.ts")).approve));
 
   withWaitOptions(
     command(dns, {
       usage: "revoke <host> <name>",
-      summary: "Withdraw the approval of a name",
-      details: "Run it on an admin. All hosts then ignore the wildcard, or the name's addresses outside the mesh.",
+      summary: "Revoke a host's approval for a DNS name",
+      details:
+        "Run this command on an admin host. If NAME is a wildcard, all hosts then ignore it. Otherwise they ignore any of its addresses that are outside the mesh.",
       examples: [["dns revoke office printer", ""]],
     }),
   ).action(lazily(async () => (await import("../networks/dns.ts")).revoke));
 
   command(dns, {
     usage: "lookup <name>",
-    summary: "Look up a name at this host's DNS server",
-    details: "Prints one address per line. The exit status is 4 if the name has none.",
+    summary: "Resolve a name using this host's DNS server",
+    details: "Prints one address per line.",
+    statuses: {
+      4: "the name has no addresses",
+    },
     examples: [
       ["dns lookup db", ""],
-      ["dns lookup db --network backend", "the addresses of db on a separate network"],
+      ["dns lookup db --network backend", "look up db on a separate network"],
     ],
   })
-    .option("--network <NETWORK>", "list the name's addresses on this network, and ask no DNS server")
+    .option("--network <NETWORK>", "list the name's addresses on this network without querying a DNS server")
     .action(lazily(async () => (await import("../networks/dns.ts")).lookup));
 }

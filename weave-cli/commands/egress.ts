@@ -6,23 +6,23 @@ import { withWaitOptions } from "./wait-options.ts";
 const entries = {
   title: "Entries",
   entries: [
-    ["api.example.com", "the public addresses of this name"],
-    ["*.example.org", "the public addresses of all names below example.org"],
-    ["private:mirror.example.com", "the private addresses of this name too, including the host's"],
-    ["host.docker.internal", "the container's host"],
+    ["api.example.com", "the public addresses that this name resolves to"],
+    ["*.example.org", "the public addresses of every name under example.org"],
+    ["private:mirror.example.com", "the name's private addresses as well, including those of the host"],
+    ["host.docker.internal", "the host that the container runs on"],
     ["db", "the containers with this name"],
-    ["192.168.5.0/24", "this network or address"],
-    ["ENTRY:443", "only this TCP and UDP port"],
+    ["192.168.5.0/24", "this subnet or address"],
+    ["ENTRY:443", "any of the above, limited to this TCP and UDP port"],
   ],
 } as const;
 
 export function addCommands(program: Command): void {
-  program.commandsGroup("Networks, names and rules:");
+  program.commandsGroup("Networks, DNS and access control:");
   const egress = noun(program, {
     usage: "egress",
-    summary: "Show and edit the destinations that containers may reach",
+    summary: "List, add and remove destinations that containers may reach",
     details:
-      "The label weave.egress on a container or a network creates an allowlist. A connection must pass every list that applies to its container. Edits take effect at once, and last until the container or network is removed.",
+      "To create an allowlist, set the weave.egress label on a container or a network. A connection is allowed only if every allowlist that applies to the container allows it. Changes take effect immediately and last until the container or network is removed.",
     examples: [
       ["egress ls", ""],
       ["egress add agent pypi.org:443", ""],
@@ -34,7 +34,7 @@ export function addCommands(program: Command): void {
     summary: "List the allowlists and their entries",
     examples: [
       ["egress ls", ""],
-      ["egress ls agent", "only the lists that apply to this container"],
+      ["egress ls agent", "show only the allowlists that apply to container agent"],
     ],
   }).action(lazily(async () => (await import("../containers/egress.ts")).list));
 
@@ -42,19 +42,22 @@ export function addCommands(program: Command): void {
     usage: "suggest <container>",
     summary: "Suggest an allowlist from a container's recorded traffic",
     details:
-      "Reads this host's record of the last week, so it needs no admin, and works after the container was removed. CONTAINER is a name, and all runs with that name count. For a container without a list, prints what it has connected to or resolved. For a restricted container, prints each of its lists plus what that list has denied, one list per line. Standard error explains each added entry: check them, because the container chooses what it tries to reach. Nothing is changed. Exit status 6: entries may be missing, or the list is too long.",
-    examples: [["egress suggest build", "print a value for the label weave.egress"]],
+      "Uses this host's connection history for the last week, so it does not require an admin host and works even after the container has been removed. CONTAINER is a name, and every container that ran under that name is included.\n\nIf the container has no allowlist, the command prints the destinations that it connected to or resolved. Otherwise it prints each allowlist on its own line, extended with the destinations that the allowlist denied. No changes are made.\n\nEach added entry is explained on standard error. Review these entries before you use them, because the container decides which destinations it tries to reach.",
+    statuses: {
+      6: "entries may be missing, or the allowlist is too long",
+    },
+    examples: [["egress suggest build", "print a value for the weave.egress label"]],
   }).action(lazily(async () => (await import("../containers/egress-suggest.ts")).suggest));
 
   const add = command(egress, {
     usage: "add [container] [entries...]",
-    summary: "Allow more destinations",
+    summary: "Add destinations to an allowlist",
     details:
-      "The container keeps running. weave flows --denied shows what it has tried to reach. With --mesh, adding the first entry creates the list, which then denies all other destinations outside the network.",
+      "You do not need to restart the container. To see what it has tried to reach, run weave flows --denied.\n\nWith --mesh, adding the first entry creates the allowlist, and all other destinations outside the network are denied from then on.",
     terms: entries,
     examples: [
       ["egress add agent pypi.org:443 files.pythonhosted.org:443", ""],
-      ["egress add --network jobs '*.debian.org'", "for all containers of a network"],
+      ["egress add --network jobs '*.debian.org'", "for every container on the network"],
       ["egress add --network jobs --mesh pypi.org:443", "on all hosts"],
     ],
   });
@@ -62,8 +65,8 @@ export function addCommands(program: Command): void {
 
   const remove = command(egress, {
     usage: "rm [container] [entries...]",
-    summary: "Remove entries, and end the connections that they allowed",
-    details: "Write each entry as weave egress ls shows it. A list without entries allows nothing.",
+    summary: "Remove entries and close the connections they allowed",
+    details: "Specify each entry exactly as weave egress ls shows it. An empty allowlist denies everything.",
     examples: [
       ["egress rm agent pypi.org:443", ""],
       ["egress rm --network jobs '*.debian.org'", ""],
@@ -74,7 +77,7 @@ export function addCommands(program: Command): void {
   const unrestrict = command(egress, {
     usage: "unrestrict <network>",
     summary: "Delete a network's mesh-wide allowlist",
-    details: "Run it on an admin. The lists of individual containers and hosts stay in force.",
+    details: "Run this command on an admin host. Allowlists on individual containers and hosts are still enforced.",
     examples: [["egress unrestrict jobs", ""]],
   });
   withWaitOptions(unrestrict).action(lazily(async () => (await import("../containers/mesh-egress.ts")).unrestrict));
@@ -82,10 +85,10 @@ export function addCommands(program: Command): void {
 
 function withListOptions(made: Command): Command {
   made
-    .option("--network <NETWORK>", "edit this network's list on this host, instead of a container's")
+    .option("--network <NETWORK>", "edit this network's allowlist on this host instead of a container's allowlist")
     .option(
       "--mesh",
-      "with --network, on an admin: edit the list that binds all hosts, and wait until they enforce it",
+      "with --network, edit the mesh-wide allowlist and wait until all hosts enforce it; requires an admin host",
     );
   return withWaitOptions(made);
 }

@@ -7,7 +7,7 @@ import { withWaitOptions } from "./wait-options.ts";
 export function addCommands(program: Command): void {
   const host = noun(program, {
     usage: "host",
-    summary: "List and manage the hosts of the mesh",
+    summary: "List, rename, confine and remove hosts",
     details: "To add a host, use weave invite.",
     examples: [
       ["host ls", ""],
@@ -17,38 +17,38 @@ export function addCommands(program: Command): void {
 
   command(host, {
     usage: "ls",
-    summary: "List hosts with their ids and roles",
+    summary: "List hosts with their IDs and roles",
     details:
-      "CLUSTER is the Kubernetes cluster of which a host is a node. NETWORKS are those that admins grant a host. LIMIT is the most that the host's own root allows, as that host reports it. weave status shows how this host reaches the others.",
+      "The CLUSTER column shows the Kubernetes cluster in which a host is a node. NETWORKS shows the networks that admins have granted to the host. LIMIT shows the networks that root on that host has agreed to use, as reported by the host itself.\n\nTo see how this host reaches the others, run weave status.",
     examples: [["host ls", ""]],
   }).action(lazily(async () => (await import("../membership/host.ts")).list));
 
   command(host, {
     usage: "rename <host> <name>",
-    summary: "Give a host another name",
+    summary: "Rename a host",
     details:
-      "HOST is a name, or an id from weave host ls. Run it on an admin. All hosts show the new name, and a DNS name that weave expose gave the host follows it. Policies that name the host by the label weave.host do not: apply them with the new name.",
+      "Run this command on an admin host. HOST is a name or an ID from weave host ls.\n\nThe new name appears on all hosts, and the DNS name that weave expose gave the host changes with it. Policies that select the host by the weave.host label are not updated, so apply them again with the new name.",
     examples: [["host rename ubuntu-2 office", ""]],
   }).action(lazily(async () => (await import("../membership/host.ts")).rename));
 
   withWaitOptions(
     command(host, {
       usage: "trust <host>",
-      summary: "Give a host the access that belongs to its name",
+      summary: "Trust a host with the access granted to its name",
       details:
-        "Any invited machine can join under a free name. So a host that gets its name after a policy has mentioned it gains nothing from that policy until you run this command on an admin. First check that the host's id in weave host ls is that of your machine.\n\nThis also counts for mesh files, like weave apply --trust HOST. It holds while the host is a member with this name.",
-      examples: [["host trust office", "after you have replaced the machine office"]],
+        "Any invited machine can join under an unused name. For that reason, if a policy already mentions a name when a host takes it, the policy grants that host nothing until you run this command on an admin host. Before you do, check that the ID in weave host ls belongs to your machine.\n\nThe trust also applies to mesh files, just like weave apply --trust HOST. It lasts as long as the host remains a member under this name.",
+      examples: [["host trust office", "after replacing the machine named office"]],
     }),
   ).action(lazily(async () => (await import("../membership/host.ts")).trust));
 
   withWaitOptions(
     command(host, {
       usage: "confine <host> <networks...>",
-      summary: "Set the networks that a host may use",
+      summary: "Restrict a host to specific networks",
       details:
-        "Run it on an admin. NETWORKS replace those that the host had; the default network is named weave. The command waits until the other hosts enforce the change, also for open connections. After weave route approve --use a confined host can use a route too.\n\nIf its invitation named networks, the host uses further networks only after its own root has run weave network accept.",
+        "Run this command on an admin host. NETWORKS replaces the host's previous list of networks. The default network is named weave. The command waits until the other hosts enforce the change, which also applies to open connections. To let a confined host use a route, run weave route approve --use.\n\nIf the host's invitation was limited to specific networks, the host cannot use additional networks until root on that host runs weave network accept.",
       examples: [
-        ["host confine vps weave", "only the default network"],
+        ["host confine vps weave", "allow only the default network"],
         ["host confine vps weave shop_back", ""],
       ],
     }),
@@ -60,7 +60,7 @@ export function addCommands(program: Command): void {
     usage: "unconfine <host>",
     summary: "Let a confined host use all networks and routes",
     details:
-      "Run it on an admin. If its invitation named networks, the host uses the other networks only after root on that host has run weave network accept --all.",
+      "Run this command on an admin host. If the host's invitation was limited to specific networks, the host cannot use the other networks until root on that host runs weave network accept --all.",
     examples: [["host unconfine vps", ""]],
   }).action(checkingConfinement(lazily(async () => (await import("../membership/host.ts")).unconfine)));
 
@@ -69,19 +69,22 @@ export function addCommands(program: Command): void {
       usage: "rm <hosts...>",
       summary: "Remove hosts from the mesh",
       details:
-        "HOSTS are names, or ids from weave host ls. Run it on an admin: all members then refuse the host, and the token with which it joined is cancelled. To remove an admin, you need the recovery phrase.\n\nWith --password-file or --open, run it on any host. It cannot lock a host out there: the host can join again with a new identity.",
+        "Run this command on an admin host. HOSTS are names or IDs from weave host ls. All members then reject connections from the removed host, and the token that it joined with stops working. To remove an admin, you need the recovery phrase.\n\nIn a mesh that uses --password-file or --open, you can run this command on any host. However, it cannot lock a host out of such a mesh, because the host can rejoin with a new identity.",
       examples: [
-        ["host rm host3", "its addresses return to the mesh after a day"],
-        ["host rm --now host3", "if it will never return, and all other hosts are connected"],
-        ["host rm --keep-token host3", "other hosts still need the token with which it joined"],
+        ["host rm host3", "its addresses are released after a day"],
+        ["host rm --now host3", "only if host3 is gone for good and all other hosts are connected"],
+        ["host rm --keep-token host3", "if other hosts still need the token that host3 joined with"],
       ],
     }),
   )
     .option(
       "--now",
-      "return the addresses to the mesh now. If the host is alive, two containers may get the same address",
+      "release the host's addresses immediately; if the host is still running, two containers may end up with the same address",
     )
-    .option("--keep-token", "keep a token for several hosts valid. Anyone who has it can join, also the removed host")
+    .option(
+      "--keep-token",
+      "keep a multi-use token valid; anyone who has the token can still join, including the removed host",
+    )
     .option("--phrase-file <FILE>", "read the recovery phrase from FILE")
     .action(lazily(async () => (await import("../membership/host.ts")).remove));
 
@@ -89,7 +92,7 @@ export function addCommands(program: Command): void {
     usage: "readmit <hosts...>",
     summary: "Let removed hosts back into the mesh",
     details:
-      "This undoes weave host rm. Run it within a day, on the admin that removed the hosts. HOSTS are names, or ids from weave host ls.",
+      "Undoes weave host rm. Run this command within a day of the removal, on the admin that removed the hosts. HOSTS are names or IDs from weave host ls.",
     examples: [["host readmit host3", ""]],
   }).action(lazily(async () => (await import("../membership/host.ts")).readmit));
 }

@@ -10,7 +10,7 @@ export function addCommands(program: Command): void {
   program.commandsGroup("Installation:");
   const cni = noun(program, {
     usage: "cni",
-    summary: "Manage the CNI plugins for containerd, CRI-O and podman 4",
+    summary: "Install and uninstall the CNI plugins",
     examples: [
       ["cni install", ""],
       ["cni uninstall", ""],
@@ -22,7 +22,7 @@ export function addCommands(program: Command): void {
       usage: "install",
       summary: "Install the CNI plugins for containerd, CRI-O and podman 4",
       details:
-        "When the router is ready, this also writes the configuration of a network named weave, unless it exists.",
+        "Once the router is ready, the command also writes the CNI configuration for a network named weave, unless that configuration already exists.",
       examples: [
         ["cni install", ""],
         ["cni install --bin-dir /usr/lib/cni", "for podman 4 on Debian 12"],
@@ -35,45 +35,48 @@ export function addCommands(program: Command): void {
   withCniDirectories(
     command(cni, {
       usage: "uninstall",
-      summary: "Remove the CNI plugins and the network's configuration",
-      details: "Remove all containers of the network first, because the runtime needs the plugins to disconnect them.",
+      summary: "Remove the CNI plugins and the network configuration",
+      details: "Remove all containers on the network first, because the runtime needs the plugins to disconnect them.",
       examples: [["cni uninstall", ""]],
     }),
   ).action(lazily(async () => (await import("../installation/cni.ts")).uninstallCni));
 
   const controller = command(program, {
     usage: "kube-controller",
-    summary: "Keep a Kubernetes cluster's nodes in the mesh",
+    summary: "Keep a Kubernetes cluster's nodes in sync with the mesh",
     details:
-      "The controller has the router of each Node admitted, and those of deleted Nodes ejected. It acts through the router of its own node. The manifests in deploy/kubernetes run one for the cluster.",
+      "The controller admits each Node's router to the mesh and removes the routers of deleted Nodes. It makes these changes through the router on its own node. The manifests in deploy/kubernetes run one controller per cluster.",
     examples: [["kube-controller --reclaim-after 1m", ""]],
   })
     .enablePositionalOptions()
     .addOption(serverOption())
     .option(
       "--secret-file <FILE>",
-      "a token from weave invite --cluster NAME, or at least 32 random characters to found a mesh",
+      "file that contains a token from weave invite --cluster NAME, or at least 32 random characters to bootstrap a new mesh",
       "/etc/weave-admin/secret",
     )
     .addOption(
-      durationOption("--reclaim-after", "eject a router DURATION after its Node object was deleted", {
+      durationOption("--reclaim-after", "how long to wait after a Node object is deleted before removing its router", {
         max: "366d",
         default: "5m",
       }),
     )
-    .option("--routers <SELECTOR>", "keep new pods away from nodes whose pod with these labels is not ready")
+    .option(
+      "--routers <SELECTOR>",
+      "label selector for the router pods; new pods are kept off a node while its router pod is not ready",
+    )
     .option(
       "--sites <NODE=ADDRESS,...>",
-      "give these Nodes public addresses, and all Nodes their addresses on the mesh",
+      "assign these public addresses to the named Nodes, and assign every Node its mesh address",
     )
-    .option("--k3s", "adapt k3s's CoreDNS and metrics-server to a cluster in several sites")
+    .option("--k3s", "configure the k3s CoreDNS and metrics-server for a cluster that spans several sites")
     .action(lazily(async () => (await import("../../kube/controller/command.ts")).kubeController));
 
   command(controller, {
     usage: "uninstall",
-    summary: "Mark the network of all Nodes as unavailable",
+    summary: "Mark the network as unavailable on all Nodes",
     details:
-      "Run this before you remove weave from a cluster, so that no new pods are scheduled on nodes without a network. helm uninstall runs it automatically.",
+      "Run this command before you remove weave from a cluster, so that new pods are not scheduled on nodes that have no network. It runs automatically during helm uninstall.",
     examples: [["kube-controller uninstall", ""]],
   })
     .addOption(serverOption())
@@ -91,12 +94,12 @@ export function addCommands(program: Command): void {
   command(program, {
     usage: "man [directory]",
     summary: "Write the manual pages to a directory",
-    examples: [["man /usr/local/share/man/man1", "then: man weave-attach"]],
+    examples: [["man /usr/local/share/man/man1", "then run man weave-attach"]],
   }).action(async (directory = ".") => (await import("../installation/man.ts")).writeManual(program, directory));
 
   command(program, {
     usage: "version",
-    summary: "Print the versions of the command and the router",
+    summary: "Show the CLI and router versions",
     examples: [["version", ""]],
   }).action(lazily(async () => (await import("../installation/version.ts")).version));
 
@@ -109,10 +112,10 @@ export function addCommands(program: Command): void {
 
 function withCniDirectories(made: Command): Command {
   return made
-    .option("--bin-dir <DIRECTORY>", "the runtime's folder for plugins", defaultCniDirectories.binDir)
-    .option("--conf-dir <DIRECTORY>", "the runtime's folder for networks", defaultCniDirectories.confDir);
+    .option("--bin-dir <DIRECTORY>", "directory for CNI plugins", defaultCniDirectories.binDir)
+    .option("--conf-dir <DIRECTORY>", "directory for CNI network configurations", defaultCniDirectories.confDir);
 }
 
 function serverOption(): Option {
-  return new Option("--server <URL>", "the API server (default: the pod's)");
+  return new Option("--server <URL>", "URL of the Kubernetes API server (default: the in-cluster address)");
 }

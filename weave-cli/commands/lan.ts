@@ -5,8 +5,8 @@ import { checkingConfinement, command, lazily, noun } from "./command.ts";
 export function addCommands(program: Command): void {
   const lan = noun(program, {
     usage: "lan",
-    summary: "Join the Ethernets of several sites",
-    details: "This needs a spare Ethernet port. To reach the addresses of a LAN without one, use weave route.",
+    summary: "Bridge Ethernet LANs across sites",
+    details: "Bridging a LAN requires a spare Ethernet port. To reach a LAN's addresses without one, use weave route.",
     examples: [
       ["lan add eth1", ""],
       ["lan ls", ""],
@@ -20,28 +20,28 @@ export function addCommands(program: Command): void {
     terms: {
       title: "States",
       entries: [
-        ["forwarding", "frames pass between the LAN and the network"],
-        ["standby", "another port forwards for this LAN"],
-        ["listening", "the port looks for other ports on its LAN, for about two seconds"],
+        ["forwarding", "the port is forwarding frames between the LAN and the network"],
+        ["standby", "another port is forwarding for this LAN"],
+        ["listening", "the port is checking for other ports on the same LAN, which takes about two seconds"],
         ["no-link", "the cable is unplugged"],
-        ["unusable", "the interface is missing, or the host uses it; the router tries again"],
+        ["unusable", "the interface is missing or in use by the host; the router keeps retrying"],
       ],
     },
   }).action(lazily(async () => (await import("../networks/lan.ts")).list));
 
   command(lan, {
     usage: "add <port>",
-    summary: "Connect the LAN at an Ethernet port to a network",
+    summary: "Bridge the LAN on an Ethernet port to a network",
     details:
-      "The LAN's devices then share one Ethernet with the network's containers and with its other LANs. The host must not use PORT itself: it has no address and no route. If several hosts add the same LAN, one forwards and the others stand by. The setting survives a reboot.",
+      "Devices on the LAN then share one Ethernet segment with the network's containers and its other LANs. PORT must be an interface that the host is not using, with no addresses or routes.\n\nIf several hosts add the same LAN, one of them forwards traffic and the others stand by. The change persists across reboots.",
     examples: [
       ["lan add eth1", ""],
-      ["lan add eth1 --network plant", "to a separate network"],
+      ["lan add eth1 --network plant", "bridge to a separate network"],
       ["lan add eth1 --share-dhcp", "use one DHCP server for several LANs"],
     ],
   })
-    .option("--network <NETWORK>", "the network (default: weave)")
-    .option("--share-dhcp", "let DHCP, DHCPv6 and router advertisements pass this port")
+    .option("--network <NETWORK>", "network to bridge the LAN to (default: weave)")
+    .option("--share-dhcp", "allow DHCP, DHCPv6 and router advertisements through this port")
     .action(checkingConfinement(lazily(async () => (await import("../networks/lan.ts")).add)));
 
   command(lan, {

@@ -6,7 +6,7 @@ import { type LaunchOption, launchOptions, type OptionName, oneTimeOptions } fro
 export function addLaunchFlags(made: Command, common: readonly (OptionName | "foreground")[]): Command {
   for (const option of launchOptions)
     for (const flag of flagsFor(option)) made.addOption(flag.hideHelp(option.isHidden));
-  made.option("--foreground", "stay in the foreground, log to standard error as well, and store no flags");
+  made.option("--foreground", "run in the foreground and also log to standard error; flags are not stored");
   return limitHelp(made, common);
 }
 
@@ -34,5 +34,5 @@ function limitHelp(made: Command, common: readonly string[]): Command {
 function flagsFor({ name, value, fallback, help }: LaunchOption): readonly Option[] {
   if (value !== undefined) return [new Option(`--${name} <${value}>`, `${help} (default: ${fallback})`)];
   const [changing, restoring] = fallback === "true" ? [`--no-${name}`, `--${name}`] : [`--${name}`, `--no-${name}`];
-  return [new Option(changing, help), new Option(restoring, `undo a stored ${changing}`)];
+  return [new Option(changing, help), new Option(restoring, `override a stored ${changing}`)];
 }

@@ -11,32 +11,38 @@ function withOptions(made: Command): Command {
   return withRequiredFiles(made)
     .option(
       "--prune",
-      "with a mesh file: also remove what the file lacks, except on hosts that it does not name, and networks of a runtime",
+      "also remove anything that the mesh file does not list, except for the settings of hosts that it does not mention and networks created by a container runtime",
     )
     .option(
       "--trust <HOST>",
-      "with a mesh file, on an admin: give the member with this name or key its grants; repeatable",
+      "trust the member with this name or key, so that it receives the access that the mesh file grants it; requires an admin host; repeatable",
       repeated,
     )
     .addOption(allowOutdatedOption());
 }
 
 export function addCommands(program: Command): void {
-  program.commandsGroup("The mesh in a file:");
+  program.commandsGroup("Declarative configuration:");
   withOptions(
     withWaitOptions(
       command(program, {
         usage: "apply",
-        summary: "Apply a mesh file or policy manifests",
+        summary: "Apply a mesh file or network policy manifests",
         details:
-          "Reads either one mesh file or any number of policy manifests, and tells them apart by their content. A directory stands for the YAML and JSON files in it. If the input is invalid, nothing is changed. The command lists the changed fields, and the connections of the last week that the change denies or allows.\n\nA mesh file describes the whole mesh; weave export prints one to start from. Run the command on each host, with the same file. A host applies its own exposure, routes, names and published ports. An admin also applies networks, policies, confinements and approvals.\n\nManifests are NetworkPolicy, ClusterNetworkPolicy and Namespace objects, and apply to the whole mesh. If the mesh has admins, run the command on an admin. A policy replaces the one with the same name, and established connections are closed if the policies deny them. Policies select containers by their labels in Docker or podman, or by those of weave attach --label KEY=VALUE. They do not protect pods: use kubectl for those.\n\nThe exit status is 0 even if a setting waits for weave apply on another host. It is 1 if a reachable host does not enforce the policies, confinements and revocations, and 5 if a mesh file grants access to a host whose key is neither in the file nor trusted. With --dry-run, it is 0 if no recorded connection is affected, 1 if some are, and 6 if none is known to be but the plan is incomplete.",
+          "Reads either one mesh file or any number of policy manifests, and detects the type from the content. If PATH is a directory, the YAML and JSON files in it are read. If the input is invalid, nothing is changed. The command lists the changed fields, along with any connections from the last week that the change denies or allows.\n\nA mesh file describes the whole mesh. To generate one as a starting point, run weave export. Apply the same file on every host. Each host applies its own settings for exposure, routes, DNS names and published ports. An admin also applies networks, policies, confinements and approvals.\n\nManifests contain NetworkPolicy, ClusterNetworkPolicy and Namespace objects, and apply to the whole mesh. If the mesh has admins, apply manifests on an admin host. A policy replaces any existing policy with the same name, and established connections are closed if the policies deny them.\n\nPolicies select containers by their Docker or podman labels, or by labels set with weave attach --label KEY=VALUE. They do not protect pods; use kubectl to apply policies to pods.",
+        statuses: {
+          0: "success, even if some settings still have to be applied on another host; with --dry-run, no recorded connections are affected",
+          1: "a reachable host is not enforcing the policies, confinements and revocations; with --dry-run, some recorded connections are affected",
+          5: "the mesh file grants access to a host whose key is neither in the file nor trusted",
+          6: "with --dry-run, no affected connections were found, but the plan is incomplete",
+        },
         examples: [
-          ["apply -f policies/", "all manifests in a directory"],
-          ["apply -f shop.yaml --dry-run", "see what it would deny or allow"],
-          ["apply -f -", "from standard input"],
-          ["apply -f mesh.yaml", "this host's part of a mesh file"],
+          ["apply -f policies/", "apply all manifests in a directory"],
+          ["apply -f shop.yaml --dry-run", "preview what would be denied or allowed"],
+          ["apply -f -", "read from standard input"],
+          ["apply -f mesh.yaml", "apply this host's part of a mesh file"],
           ["apply -f mesh.yaml --trust vps", "after vps has joined with a new key"],
-          ["apply -f mesh.yaml --prune", "also remove what the file lacks"],
+          ["apply -f mesh.yaml --prune", "also remove anything that is not in the file"],
         ],
       }),
     ),
@@ -49,19 +55,24 @@ export function addCommands(program: Command): void {
       usage: "diff",
       summary: "Show what weave apply would change on this host",
       details:
-        "Takes the same files as weave apply. Lists the changed fields, and the connections of the last week that the change would deny or allow. The exit status is 1 if weave apply would change something or a key is not trusted, and 2 if the input is invalid. Settings that wait for another host are listed, and do not count.",
+        "Accepts the same files as weave apply. Lists the changed fields, along with any connections from the last week that the change would deny or allow. Settings that have to be applied on another host are listed, but do not affect the exit status.",
+      statuses: {
+        0: "there is nothing to change",
+        1: "there are changes to apply, or a host's key is not trusted",
+        2: "the input is invalid",
+      },
       examples: [
         ["diff -f policies/", ""],
         ["diff -f mesh.yaml", ""],
-        ["diff -f mesh.yaml --prune", "also list what the file lacks"],
+        ["diff -f mesh.yaml --prune", "also list anything that is not in the file"],
       ],
       terms: {
-        title: "Signs",
+        title: "Symbols",
         entries: [
-          ["+", "is added"],
-          ["~", "is changed"],
-          ["-", "is removed"],
-          ["!", "is a gap in the plan, or a host whose key an admin must trust"],
+          ["+", "will be added"],
+          ["~", "will be changed"],
+          ["-", "will be removed"],
+          ["!", "the plan is incomplete, or an admin must trust a host's key"],
         ],
       },
     }),
@@ -69,9 +80,9 @@ export function addCommands(program: Command): void {
 
   command(program, {
     usage: "export",
-    summary: "Print the mesh's settings as a file for weave apply",
+    summary: "Print the current settings as a mesh file for weave apply",
     details:
-      "Run it on an admin. It asks each host for its part, and fails with the names of those that do not answer. The file has no secret, and no setting that lacks an admin's approval.",
+      "Run this command on an admin host. It collects the settings from every host. If any hosts do not respond, the command fails and lists them. The output contains no secrets, and omits settings that an admin has not approved.",
     examples: [["export >mesh.yaml", ""]],
   }).action(lazily(async () => (await load()).exportFile));
 }

@@ -11,16 +11,16 @@ import { withWaitOptions } from "./wait-options.ts";
 const tokenDurations = { min: "1m", max: "366d" };
 
 export function addCommands(program: Command): void {
-  program.commandsGroup("Mesh:");
+  program.commandsGroup("Mesh and hosts:");
   const launch = command(program, {
     usage: "launch [peers...]",
     summary: "Start this host's router and connect it to other hosts",
     details:
-      "PEERS are names or addresses, with or without :PORT, or tls://NAME:443. The router finds all other hosts of the mesh through them. Where Docker runs, it creates the Docker network weave. Flags and peers are stored in /etc/weave/weave.conf for later launches. With systemd the router starts again at boot. If it runs with these options already, nothing changes.",
+      "Each peer is a hostname or address with an optional :PORT, or tls://NAME:443. The router discovers the rest of the mesh through these peers. If Docker is running, the router also creates a Docker network named weave.\n\nFlags and peers are stored in /etc/weave/weave.conf for future launches. On hosts with systemd, the router starts automatically at boot. If the router is already running with the same options, the command does nothing.",
     examples: [
-      ["launch", "the first host: starts an encrypted mesh, and shows its recovery phrase on a terminal"],
-      ["launch --password-file /etc/weave/password host1", "join a mesh where a password admits hosts"],
-      ["launch --open host1", "join a mesh without encryption, where every host can join"],
+      ["launch", "start a new encrypted mesh; on a terminal, show its recovery phrase"],
+      ["launch --password-file /etc/weave/password host1", "join a password-protected mesh"],
+      ["launch --open host1", "join an unencrypted mesh that is open to any host"],
     ],
   });
   addLaunchFlags(launch, ["name", "ipalloc-range", "port", "password-file", "open", "foreground"]).action(
@@ -29,12 +29,12 @@ export function addCommands(program: Command): void {
 
   const join = command(program, {
     usage: "join <token> [peers...]",
-    summary: "Join a mesh with a token from weave invite",
+    summary: "Join a mesh using a token from weave invite",
     details:
-      "This starts the router as weave launch does, and waits until an admin has admitted this host. TOKEN may be the path of a file that holds the token, or of a file from weave prepare. PEERS are further addresses of members. HTTPS_PROXY and NO_PROXY are stored for the router. On a member of the token's mesh, nothing changes.",
+      "Starts the router just as weave launch does, then waits for an admin to admit this host. If this host is already a member of the token's mesh, the command does nothing.\n\nTOKEN is the token itself, the path to a file that contains it, or the path to a file created by weave prepare. PEERS are additional addresses of existing members. The HTTPS_PROXY and NO_PROXY environment variables are stored for the router to use.",
     examples: [
       ["join TOKEN", ""],
-      ["join --name office /etc/weave/token", "other users of this host cannot see the token"],
+      ["join --name office /etc/weave/token", "keep the token hidden from other users on this host"],
     ],
   });
   addLaunchFlags(join, ["name"]).action(
@@ -46,117 +46,124 @@ export function addCommands(program: Command): void {
   const invite = withWaitOptions(
     command(program, {
       usage: "invite",
-      summary: "Print a token with which a new host can join",
+      summary: "Create, list and remove invitations for new hosts",
       details:
-        "Run it on an admin host, normally the first host of the mesh. A token for one host works only while this admin runs. Any admin honours a token for several hosts; admins that cannot reach each other may together exceed its count.",
+        "Without a subcommand, creates an invitation and prints its token. Run this command on an admin host, which is usually the first host in the mesh.\n\nA single-use token works only while this admin is online. A multi-use token is accepted by any admin, so admins that cannot reach each other may admit more hosts in total than --uses allows.",
       examples: [
-        ["invite", "for one host, within an hour"],
-        ["invite --uses 20 --expires 30d", "for hosts that are started automatically"],
-        ["invite --uses 20 --ephemeral --expires 90d", "for up to 20 short-lived hosts at a time"],
-        ["invite --network robots", "for a host that may use only the network robots"],
-        ["invite --cluster shop", "for all nodes of a Kubernetes cluster"],
-        ["invite --cluster shop --replace", "after the cluster's token was stolen"],
-        ["invite --connect 203.0.113.10", "for a public host, if all members are behind NATs"],
-        ["invite ls", "list the open invitations"],
+        ["invite", "invite one host; the token expires in an hour"],
+        ["invite --uses 20 --expires 30d", "invite hosts that are provisioned automatically"],
+        ["invite --uses 20 --ephemeral --expires 90d", "allow up to 20 short-lived hosts at a time"],
+        ["invite --network robots", "invite a host that may use only the robots network"],
+        ["invite --cluster shop", "invite all nodes of a Kubernetes cluster"],
+        ["invite --cluster shop --replace", "replace a cluster's stolen token"],
+        ["invite --connect 203.0.113.10", "invite a public host when all members are behind NAT"],
+        ["invite ls", "list open invitations"],
       ],
     }),
   )
     .option(
       "--uses <COUNT>",
-      `number of hosts that the token admits (default: ${defaultInvitation.uses}; for a cluster ${usesMax})`,
+      `number of hosts that can join with the token (default: ${defaultInvitation.uses}, or ${usesMax} for a cluster)`,
     )
     .option(
       "--network <NETWORK>",
-      "confine the hosts to this network; the default network is named weave; repeatable",
+      "confine the invited hosts to this network (the default network is named weave); repeatable",
       repeated,
     )
     .addOption(
       durationOption(
         "--ephemeral",
-        "let a host leave at power-off, and eject one that is gone for DURATION; the token then admits another one",
+        "remove each host when it shuts down or has been offline for DURATION, so that another host can join in its place",
         { ...tokenDurations, preset: "1h" },
       ),
     )
-    .option("--cluster <NAME>", "invite the nodes of a Kubernetes cluster, which gets this name in the mesh")
+    .option("--cluster <NAME>", "invite the nodes of a Kubernetes cluster, and give the cluster this name in the mesh")
     .option(
       "--replace",
-      "with --cluster: cancel the cluster's token, and make one on the same terms; its nodes stay members",
+      "with --cluster, invalidate the cluster's token and create a new one with the same terms; existing nodes remain members",
     )
     .addOption(
       durationOption(
         "--expires",
-        `validity, such as 30m, 12h or 7d (default: ${defaultInvitation.hours}h; for a cluster no end)`,
+        `how long the token is valid, such as 30m, 12h or 7d (default: ${defaultInvitation.hours}h; a cluster's token never expires)`,
         tokenDurations,
       ),
     )
     .option(
       "--address <HOST:PORT>",
-      "address of any member that the new host can reach, or tls://NAME:443 (default: this host's addresses and, behind a NAT, those of public members); repeatable",
+      "address at which the new host can reach any member, or tls://NAME:443; repeatable (default: this host's addresses, plus those of public members if this host is behind NAT)",
       repeated,
     )
-    .option("--connect <ADDRESS>", "connect to the new host at this address, because it cannot reach a member")
+    .option(
+      "--connect <ADDRESS>",
+      "connect to the new host at this address; use this if the new host cannot reach any member",
+    )
     .addOption(allowOutdatedOption())
     .enablePositionalOptions()
     .action(checkingConfinement(lazily(async () => (await import("../membership/members.ts")).invite)));
 
   command(invite, {
     usage: "ls",
-    summary: "List the open invitations",
-    details: "HOSTS shows how many hosts an invitation has admitted, and its limit. Tokens cannot be shown again.",
+    summary: "List open invitations",
+    details:
+      "The HOSTS column shows how many hosts have joined with each invitation, and how many are allowed. Tokens cannot be displayed again.",
     examples: [["invite ls", ""]],
   }).action(lazily(async () => (await import("../membership/members.ts")).listInvitations));
 
   withWaitOptions(
     command(invite, {
       usage: "rm <ids...>",
-      summary: "Cancel invitations, so that their tokens stop working",
+      summary: "Remove invitations so that their tokens stop working",
       details:
-        "Run it on an admin. IDS come from weave invite ls. Hosts that have already joined remain members; to remove one, use weave host rm.",
+        "Run this command on an admin host. To find the IDs, run weave invite ls. Hosts that have already joined remain members. To remove a host, use weave host rm.",
       examples: [["invite rm 3f2a9c0b11de", ""]],
     }),
   ).action(lazily(async () => (await import("../membership/members.ts")).removeInvitations));
 
   command(program, {
     usage: "prepare <directory> <admins...>",
-    summary: "Make the keys of a new mesh before its machines exist",
+    summary: "Generate keys for a new mesh before its machines exist",
     details:
-      "This needs no router and no root. It creates DIRECTORY with the recovery phrase, a file for each admin, and a token for workers. Each machine runs weave join with its file, in any order. ADMINS are the DNS names or reserved addresses at which the admins will be reachable, with or without :PORT; the names need not resolve yet. NAME=ADDRESS also chooses the host's name.",
+      "Creates DIRECTORY and writes the recovery phrase, one file per admin, and a token for workers to it. Then run weave join on each machine with that machine's file, in any order. This command does not require a running router or root privileges.\n\nADMINS are the DNS names or reserved addresses at which the admins will be reachable, each with an optional :PORT. The names do not have to resolve yet. To choose an admin's host name as well, use NAME=ADDRESS.",
     examples: [
-      ["prepare mesh a.example.com b.example.com", "the admins a and b"],
+      ["prepare mesh a.example.com b.example.com", "prepare two admins, named a and b"],
       ["prepare mesh east=203.0.113.1 west=203.0.113.2", ""],
-      ["prepare --uses 20 --ephemeral 30m mesh a.example.com", "for up to 20 short-lived workers at a time"],
-      ["prepare --network jobs mesh a.example.com", "for workers that may use only the network jobs"],
+      ["prepare --uses 20 --ephemeral 30m mesh a.example.com", "allow up to 20 short-lived workers at a time"],
+      ["prepare --network jobs mesh a.example.com", "confine workers to the jobs network"],
     ],
   })
-    .option("--uses <COUNT>", "number of workers that the token admits", "20")
+    .option("--uses <COUNT>", "number of workers that can join with the token", "20")
     .addOption(
-      durationOption("--expires", "validity of the token, such as 12h or 90d", { ...tokenDurations, default: "30d" }),
+      durationOption("--expires", "how long the token is valid, such as 12h or 90d", {
+        ...tokenDurations,
+        default: "30d",
+      }),
     )
     .addOption(
       durationOption(
         "--ephemeral",
-        "let a worker leave at power-off, and eject one that is gone for DURATION; the token then admits another one",
+        "remove each worker when it shuts down or has been offline for DURATION, so that another worker can join in its place",
         tokenDurations,
       ),
     )
     .option(
       "--network <NETWORK>",
-      "create this network, and confine the workers to it; the default network is named weave; repeatable",
+      "create this network and confine the workers to it (the default network is named weave); repeatable",
       repeated,
     )
-    .option("--ipalloc-range <CIDR>", "range of the containers' addresses", defaultRange)
+    .option("--ipalloc-range <CIDR>", "address range for containers", defaultRange)
     .action(lazily(async () => (await import("../membership/prepare.ts")).prepare));
 
   const set = command(program, {
     usage: "set",
     summary: "List or change the router's options",
     details:
-      "This takes the flags of weave launch; weave set --help-all lists all of them. Without flags, it lists the stored options. A change restarts the router, and is stored in /etc/weave/weave.conf if the router accepts it. Containers' traffic continues, unless you change the port, the fast path or the encryption. A new log level takes effect without a restart.",
+      "Accepts the same flags as weave launch. To see them all, run weave set --help-all. Without flags, the command lists the stored options.\n\nChanging an option restarts the router. If the router accepts the change, it is stored in /etc/weave/weave.conf. Container traffic is not interrupted unless you change the port, the fast path or the encryption. A new log level takes effect without a restart.",
     examples: [
       ["set", "list the options"],
       ["set --relay 100mbit --no-dns", ""],
       ["set --log-level debug", ""],
-      ["set --dns", "turn the DNS server on again"],
+      ["set --dns", "turn the DNS server back on"],
     ],
   });
   // Arguments are accepted only so that the error can show the flags that they probably mean.
@@ -170,62 +177,59 @@ export function addCommands(program: Command): void {
 
   command(program, {
     usage: "unset <options...>",
-    summary: "Reset options of the router to their defaults",
+    summary: "Reset router options to their defaults",
     details:
-      "This removes the options from /etc/weave/weave.conf, and applies the change as weave set does. After a downgrade, it also removes options that this release does not know.",
+      "Removes the options from /etc/weave/weave.conf and applies the change just as weave set does. After a downgrade, you can also use this command to remove options that the older version does not recognize.",
     examples: [
       ["unset relay", ""],
-      ["unset mtu dns", "weave set lists the names"],
+      ["unset mtu dns", "run weave set to list the option names"],
     ],
   }).action(checkingConfinement(lazily(async () => (await import("../launch/set.ts")).unset)));
 
   command(program, {
     usage: "restart",
-    summary: "Restart the router without interrupting containers",
+    summary: "Restart the router without interrupting container traffic",
     details:
-      "The router starts with the options in /etc/weave/weave.conf, and the command waits until the host is ready. Containers' traffic continues, because the datapath process keeps forwarding it. If that process must be restarted too, use weave stop and weave launch instead.",
+      "Restarts the router with the options in /etc/weave/weave.conf and waits until the host is ready. Container traffic is not interrupted, because the datapath process keeps forwarding it. To restart that process as well, use weave stop and weave launch instead.",
     examples: [["restart", "for example, after editing weave.conf"]],
   })
-    .addOption(durationOption("--timeout", "how long to wait until the host is ready", { max: "1h", default: "1m" }))
+    .addOption(durationOption("--timeout", "how long to wait for the host to be ready", { max: "1h", default: "1m" }))
     .action(lazily(async () => (await import("../launch/restart.ts")).restart));
 
   command(program, {
     usage: "stop",
     summary: "Stop the router; containers keep their addresses",
     details:
-      "The bridge and the containers' interfaces stay for the next launch, but containers cannot reach other hosts of the mesh. With systemd the router starts again at boot, unless you run: systemctl disable weave",
+      "The bridge and the container interfaces are left in place for the next launch, but containers cannot reach other hosts until then.\n\nOn hosts with systemd, the router starts again at boot. To prevent that, run systemctl disable weave.",
     examples: [["stop", ""]],
   })
     .addOption(
-      new Option(
-        "--uninstall",
-        "for the scripts of packages: also remove Docker's networks, and stop forwarding",
-      ).hideHelp(),
+      new Option("--uninstall", "for package scripts: also remove the Docker networks and stop forwarding").hideHelp(),
     )
     .action(lazily(async () => (await import("../launch/stop.ts")).stop));
 
   command(program, {
     usage: "connect <peers...>",
-    summary: "Connect to more hosts",
+    summary: "Connect to additional hosts",
     details:
-      "Fails if a host refuses this one, for example because it is in another mesh. The router keeps trying, also after a restart, until you run weave forget. Run it on one member: when a host answers, all members that this one reaches learn the address and dial it.",
+      "The router keeps trying to connect, even after a restart, until you run weave forget. The command fails if a host rejects this one, for example because it belongs to a different mesh.\n\nYou only need to run this command on one member. Once the new peer responds, every member that this host can reach learns the address and connects to it too.",
     examples: [
       ["connect host3", ""],
-      ["connect tls://mesh.example.com:443", "from a network that permits only HTTPS"],
-      ["connect --replace host1 host2", "only these"],
+      ["connect tls://mesh.example.com:443", "connect from a network that allows only HTTPS"],
+      ["connect --replace host1 host2", "replace the list of peers"],
     ],
   })
-    .option("--replace", "stop trying all hosts that are not listed")
+    .option("--replace", "stop trying to connect to any host that is not listed")
     .action(lazily(async () => (await import("../membership/connect.ts")).connect));
 
   command(program, {
     usage: "forget <peers...>",
     summary: "Stop trying to connect to hosts",
     details:
-      "PEERS are host names, or addresses that you gave to weave launch or weave connect. Established connections stay open, and the hosts remain members of the mesh. To remove a member, use weave host rm.",
+      "PEERS are host names, or addresses that you passed to weave launch or weave connect. Established connections stay open, and the hosts remain members of the mesh. To remove a member, use weave host rm.",
     examples: [
       ["forget host3", ""],
-      ["forget 203.0.113.10", "weave status targets lists the addresses"],
+      ["forget 203.0.113.10", "run weave status targets to list the addresses"],
     ],
   }).action(lazily(async () => (await import("../membership/connect.ts")).forget));
 
@@ -233,20 +237,20 @@ export function addCommands(program: Command): void {
     usage: "bootstrap",
     summary: "Start a new mesh without waiting for missing hosts",
     details:
-      "Hosts with --password-file or --open found their mesh when all hosts that they name have answered. To list the missing ones, run weave status. Run this command on one host only, and only if no missing host is in a mesh already. Otherwise you get two meshes, which cannot merge. The missing hosts join when they connect. In a mesh with invitations, run it on an admin if no host has an address range any more. On an admin from weave prepare, it ends the wait for the other hosts and their records.",
+      "Hosts launched with --password-file or --open bootstrap a mesh automatically once all the peers they were given have responded. To see which hosts are missing, run weave status. This command skips the wait, and the missing hosts join when they connect.\n\nRun it on only one host, and only if none of the missing hosts is already in a mesh. Otherwise you end up with two meshes that cannot be merged.\n\nIn a mesh that uses invitations, run this command on an admin host if no host owns an address range any more. On an admin created by weave prepare, the command stops waiting for the other hosts and their records.",
     examples: [["bootstrap", ""]],
   }).action(lazily(async () => (await import("../membership/connect.ts")).bootstrap));
 
   command(program, {
     usage: "reset",
-    summary: "Leave the mesh and remove all of weave's state",
+    summary: "Leave the mesh and delete all weave state on this host",
     details:
-      "Another host takes over this host's addresses, and containers lose their interface. This removes the host's identity, its stored options and weave's Docker networks. The router no longer starts at boot.",
+      "Deletes this host's identity, its stored options and the Docker networks that use weave. Another host takes over its addresses, and its containers lose their mesh interfaces. The router no longer starts at boot.",
     examples: [
-      ["reset", "if the host has containers or is an admin, list that and change nothing"],
+      ["reset", "refuses, and says why, if the host has containers or is an admin"],
       ["reset --force", ""],
     ],
   })
-    .option("--force", "reset although the host has containers, is an admin, or cannot hand over its addresses")
+    .option("--force", "reset even if the host has containers, is an admin, or cannot hand over its addresses")
     .action(lazily(async () => (await import("../launch/reset.ts")).reset));
 }

@@ -3,11 +3,11 @@ import type { Command } from "commander";
 import { command, lazily, noun } from "./command.ts";
 
 export function addCommands(program: Command): void {
-  program.commandsGroup("Networks, names and rules:");
+  program.commandsGroup("Networks, DNS and access control:");
   const network = noun(program, {
     usage: "network",
-    summary: "Manage separate networks",
-    details: "Containers of different networks do not hear or reach each other. The default network is weave.",
+    summary: "List, add and remove separate networks",
+    details: "Containers on different networks are isolated from each other. The default network is named weave.",
     examples: [
       ["network add db", ""],
       ["attach --network db postgres", ""],
@@ -16,40 +16,41 @@ export function addCommands(program: Command): void {
 
   command(network, {
     usage: "add <network>",
-    summary: "Create a network for the whole mesh",
-    details: "Run it on any host. Prints the network's subnet. If the network exists, only --ipv6 changes it.",
+    summary: "Create a mesh-wide network",
+    details:
+      "Creates the network and prints its subnet. You can run this command on any host. If the network already exists, only --ipv6 has any effect.",
     examples: [
       ["network add db", ""],
       ["network add cameras --subnet 10.36.1.0/24", ""],
     ],
   })
-    .option("--subnet <CIDR>", "a part of the mesh's range for its addresses (default: a free part)")
-    .option("--ipv6", "give its containers an IPv6 address too, from their next start")
+    .option("--subnet <CIDR>", "subnet for the network, within the mesh's address range (default: a free subnet)")
+    .option("--ipv6", "also assign IPv6 addresses to the network's containers the next time they start")
     .action(lazily(async () => (await import("../networks/network.ts")).add));
 
   command(network, {
     usage: "ls",
-    summary: "List the networks and the hosts that use them",
+    summary: "List networks and the hosts that use them",
     examples: [["network ls", ""]],
   }).action(lazily(async () => (await import("../networks/network.ts")).list));
 
   command(network, {
     usage: "rm <network...>",
     summary: "Remove networks from the whole mesh",
-    details: "Run it on any host. It fails while a reachable host uses the network.",
+    details: "You can run this command on any host. It fails if a reachable host is still using the network.",
     examples: [["network rm db", ""]],
   }).action(lazily(async () => (await import("../networks/network.ts")).remove));
 
   command(network, {
     usage: "accept [networks...]",
-    summary: "Agree that this host uses more networks than it joined for",
+    summary: "Let this host use networks beyond those it was invited to",
     details:
-      "A host that joined with a token for some networks stays in those, whatever an admin grants later. Run this command on that host to let it use NETWORKS too, as soon as an admin grants them with weave host confine. weave status shows a grant that waits for you.\n\nThe network weave gives this host an address on the mesh, and its programs the mesh's names. With --all they also use the routes to private networks. Only weave reset takes an agreement back.",
+      "If a host joined with a token that was limited to specific networks, it stays limited to them, regardless of what an admin grants later. Run this command on that host to let it use NETWORKS as well, once an admin has granted them with weave host confine. To see grants that are waiting for you to accept, run weave status.\n\nAccepting the default network (weave) gives this host a mesh address and lets its programs resolve mesh DNS names. With --all, they also use routes to private networks. The only way to undo this command is weave reset.",
     examples: [
-      ["network accept backups", "one more network"],
-      ["network accept --all", "all networks, also future ones"],
+      ["network accept backups", "accept one additional network"],
+      ["network accept --all", "accept all networks, including future ones"],
     ],
   })
-    .option("--all", "use all networks that an admin grants")
+    .option("--all", "accept every network that an admin grants")
     .action(lazily(async () => (await import("../membership/host.ts")).accept));
 }

@@ -2,7 +2,10 @@
 import { type Command, Option } from "commander";
 
 export function dryRunOption(): Option {
-  return new Option("--dry-run", "change nothing, and list the recorded connections that would be denied or allowed");
+  return new Option(
+    "--dry-run",
+    "list the recorded connections that would be denied or allowed, without changing anything",
+  );
 }
 
 export function fileOption(): Option {
@@ -17,11 +20,11 @@ export function withRequiredFiles(made: Command): Command {
     .allowExcessArguments()
     .hook("preAction", () => {
       if (made.args.length > 0)
-        made.error(`error: paths must follow -f. Run: ${commandLineWith(made, made.args)}`, {
+        made.error(`error: paths must follow -f; run: ${commandLineWith(made, made.args)}`, {
           code: "commander.excessArguments",
         });
       if (made.getOptionValue("file") === undefined)
-        made.error(`error: no file is given. Run: ${commandLineWith(made, ["PATH"])}`, {
+        made.error(`error: no file specified; run: ${commandLineWith(made, ["PATH"])}`, {
           code: "commander.missingArgument",
         });
     });

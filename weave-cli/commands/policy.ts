@@ -8,11 +8,11 @@ import { withWaitOptions } from "./wait-options.ts";
 export function addCommands(program: Command): void {
   const policy = noun(program, {
     usage: "policy",
-    summary: "Restrict which containers may connect",
+    summary: "List, show, suggest, explain and remove network policies",
     details:
-      "Policies are NetworkPolicy and ClusterNetworkPolicy objects of Kubernetes. They work without Kubernetes as well. Apply them with weave apply -f PATH.",
+      "Network policies control which containers may connect to each other. They are Kubernetes NetworkPolicy and ClusterNetworkPolicy objects, but you do not need Kubernetes to use them. To add or update policies, run weave apply -f PATH.",
     examples: [
-      ["policy suggest shop >shop.yaml", "write policies from the recorded connections"],
+      ["policy suggest shop >shop.yaml", "generate policies from recorded connections"],
       ["apply -f shop.yaml", "apply them"],
       ["policy ls", ""],
       ["policy explain shop/web shop/db:5432", "check a connection"],
@@ -21,12 +21,15 @@ export function addCommands(program: Command): void {
 
   command(policy, {
     usage: "suggest [namespace]",
-    summary: "Print policies that allow only the recorded connections",
+    summary: "Generate policies that allow only recorded connections",
     details:
-      "Reads the connections that all hosts have recorded in the last week, so run it on an admin host. Prints a policy for each service, which selects its containers by their labels, and the label weave.egress for services that used DNS names. Comments list the flows that stay denied, such as ICMP and unanswered attempts. A Compose project is a namespace. The policies allow nothing that an existing policy denies. Nothing is applied, and standard error shows what applying them would change. Exit status 6: the record of a host is missing or incomplete, so the policies may deny connections that you need.",
+      "Run this command on an admin host. It reads the connections that all hosts recorded in the last week and prints one policy per service, selecting the service's containers by label. For services that used DNS names, it also prints a weave.egress label. Each Compose project is treated as a namespace.\n\nComments in the output list the flows that remain denied, such as ICMP and unanswered connection attempts. The suggested policies never allow anything that an existing policy denies. They are not applied, but a preview of their effect is printed to standard error.",
+    statuses: {
+      6: "a host's history is missing or incomplete, so the policies may deny connections that you need",
+    },
     examples: [
-      ["policy suggest shop >shop.yaml", "one Compose project"],
-      ["policy suggest", "all namespaces"],
+      ["policy suggest shop >shop.yaml", "for one Compose project"],
+      ["policy suggest", "for all namespaces"],
     ],
   }).action(lazily(async () => (await import("../policy/policy-suggest.ts")).suggest));
 
@@ -35,12 +38,12 @@ export function addCommands(program: Command): void {
       usage: "rm [policy...]",
       summary: "Remove policies from the whole mesh",
       details:
-        "A name without a namespace means a ClusterNetworkPolicy, or a policy in the namespace default. If any name is unknown, nothing is removed. With -f, the command removes the policies of those manifests and the labels of their Namespaces, and skips any that the mesh does not have. Established connections end if the remaining policies forbid them. The command lists the connections and attempts of the last week that the removal allows or denies. --dry-run has the same exit statuses as for weave apply.",
+        "A name without a namespace refers to a ClusterNetworkPolicy or to a policy in the default namespace. If any name is unknown, nothing is removed. With -f, the command removes the policies and Namespace labels defined in the manifests, and skips any that do not exist in the mesh.\n\nEstablished connections are closed if the remaining policies deny them. The command lists any connections and attempts from the last week that the removal allows or denies. With --dry-run, the exit statuses are the same as for weave apply.",
       examples: [
         ["policy rm shop/db shop/web", ""],
-        ["policy rm -f shop.yaml", "all policies in a file"],
-        ["policy rm --dry-run shop/db", "see what it would open"],
-        ["policy rm guard", "a ClusterNetworkPolicy"],
+        ["policy rm -f shop.yaml", "remove all policies defined in a file"],
+        ["policy rm --dry-run shop/db", "preview what the removal would allow"],
+        ["policy rm guard", "remove a ClusterNetworkPolicy"],
       ],
     }),
   )
@@ -49,9 +52,9 @@ export function addCommands(program: Command): void {
     .option("--cluster", "remove the ClusterNetworkPolicies with these names")
     .hook("preAction", (made) => {
       const hasFiles = made.getOptionValue("file") !== undefined;
-      if (made.args.length > 0 && hasFiles) made.error("error: give either the names of policies or -f, not both");
+      if (made.args.length > 0 && hasFiles) made.error("error: specify either policy names or -f, not both");
       if (made.args.length === 0 && !hasFiles)
-        made.error("error: give the names of policies, or their manifests with -f", {
+        made.error("error: specify the policies to remove by name, or pass their manifests with -f", {
           code: "commander.missingArgument",
         });
     })
@@ -61,40 +64,43 @@ export function addCommands(program: Command): void {
     usage: "ls",
     summary: "List policies with their containers and connections",
     details:
-      "Counts the matching containers of all hosts, and points out selectors that match none. A confined host knows only the containers of its networks. Connections are those of this host.",
+      "Counts the matching containers on all hosts and flags selectors that match nothing. A confined host knows only about containers on its own networks. Connections are counted on this host only.",
     examples: [["policy ls", ""]],
   }).action(lazily(async () => (await import("../policy/policy.ts")).list));
 
   command(policy, {
     usage: "show <policy>",
-    summary: "Show a policy's rules and the containers that they match",
-    details: "Lists the matching containers of all hosts. Connections are those of this host.",
+    summary: "Show a policy's rules and the containers they match",
+    details: "Lists the matching containers on all hosts. Connections are counted on this host only.",
     examples: [
       ["policy show shop/db", ""],
-      ["policy show db", "if only one namespace has it"],
+      ["policy show db", "omit the namespace if the name is unique"],
     ],
   }).action(lazily(async () => (await import("../policy/policy.ts")).show));
 
   command(policy, {
     usage: "explain <from> <to[:port]>",
-    summary: "Check whether a connection may pass, and why",
+    summary: "Explain whether a connection is allowed, and why",
     details:
-      "Considers policies, weave.egress, networks, exposure, confinement, routes, services and published ports, and sends no packet. FROM and TO are addresses, hosts, or containers and pods on any host as name or namespace/name. TO may be a service, whose replicas must all be allowed, or the DNS name of a Kubernetes Service. Without a port: lists the open ports. Exit status 0: allowed; 1: denied; 10: unknown, because a host has not reported a fact or is not known to enforce its rules, or because another cluster decides.",
+      "Evaluates policies, allowlists, networks, exposure, confinement, routes, services and published ports without sending any packets.\n\nFROM and TO can each be an address, a host, or a container or pod on any host, written as name or namespace/name. TO can also be the DNS name of a Kubernetes Service, or a service, in which case the connection must be allowed to every replica. If you omit the port, the command lists the open ports.",
+    statuses: {
+      0: "the connection is allowed",
+      1: "the connection is denied",
+      10: "the verdict is unknown, because a host has not reported the necessary information or is not known to be enforcing its rules, or because the decision is up to another cluster",
+    },
     examples: [
-      ["policy explain shop/web shop/db", "all open ports"],
+      ["policy explain shop/web shop/db", "list all open ports"],
       ["policy explain shop/web shop/db:5432", ""],
-      ["policy explain shop/web office:22", "to a host"],
-      ["policy explain 192.0.2.7 198.51.100.1:443", "a visitor of a published port"],
+      ["policy explain shop/web office:22", "check a connection to a host"],
+      ["policy explain 192.0.2.7 198.51.100.1:443", "check an external client of a published port"],
       ["policy explain shop/web '[fd00::1]:53' --protocol udp", ""],
     ],
   })
     .addOption(
-      new Option("--protocol <PROTOCOL>", "default: tcp if you give a port, otherwise all protocols").choices([
-        "tcp",
-        "udp",
-        "sctp",
-        "icmp",
-      ]),
+      new Option(
+        "--protocol <PROTOCOL>",
+        "protocol to check. By default, this is tcp if you specify a port, and otherwise every protocol",
+      ).choices(["tcp", "udp", "sctp", "icmp"]),
     )
     .action(lazily(async () => (await import("../policy/policy-explain.ts")).explain));
 }

@@ -4,47 +4,54 @@ import type { Command } from "commander";
 import { command, lazily, noun } from "./command.ts";
 import { withWaitOptions } from "./wait-options.ts";
 
-const network = ["--network <NETWORK>", "the container's network (default: weave)"] as const;
+const network = ["--network <NETWORK>", "network that the container is on (default: weave)"] as const;
 
 export function addCommands(program: Command): void {
   const publish = noun(program, {
     usage: "publish",
-    summary: "Forward ports of this host to a container on any host",
-    examples: [["publish add mail 25", "on the host with the public address"]],
+    summary: "Forward ports to a container on any host (add, ls, rm)",
+    examples: [["publish add mail 25", "run on the host with the public address"]],
   });
 
   command(publish, {
     usage: "add <container> <port>",
-    summary: "Publish a container's TCP or UDP port, or a range",
+    summary: "Publish a container's TCP or UDP port or port range",
     details:
-      "The ports lead to the container with this name on the host that has it now. To move them, repeat the command with --host. The container sees the addresses of clients on the internet; other clients need --masquerade. IPv6 clients need a container with IPv6. If this host is not an admin, an admin must approve the ports of other hosts' containers.",
+      "Forwards ports on this host to the named container, on the host where it is currently running. If the container moves to another host, run the command again with --host.\n\nThe container sees the real addresses of clients on the internet. Other clients require --masquerade, and IPv6 clients require a container with an IPv6 address.\n\nUnless this host is an admin, publishing a container that runs on another host requires an admin's approval.",
     examples: [
-      ["publish add git 2222:22", "this host's port 2222 leads to port 22"],
+      ["publish add git 2222:22", "forward port 2222 on this host to port 22 in the container"],
       ["publish add game 27015-27020/udp", ""],
     ],
   })
     .option(network[0], network[1])
-    .option("--host <HOST>", "keep the ports with the container on this host (default: the host that has it now)")
-    .option("--may-move", "follow the container's name to any host. Every member can then take the ports")
-    .option("--masquerade", "hide clients behind this host's address. This can make a mail server an open relay")
+    .option(
+      "--host <HOST>",
+      "forward only to the container on this host (default: the host where it is currently running)",
+    )
+    .option("--may-move", "forward to a container with this name on any host; this lets any member take over the ports")
+    .option(
+      "--masquerade",
+      "replace client addresses with this host's address; this can turn a mail server into an open relay",
+    )
     .action(lazily(async () => (await import("../networks/publish.ts")).add));
 
   command(publish, {
     usage: "rm <port...>",
-    summary: "Stop publishing ports, and end their connections",
+    summary: "Stop publishing ports and close their connections",
     examples: [["publish rm 27015-27020/udp", ""]],
   }).action(lazily(async () => (await import("../networks/publish.ts")).remove));
 
   command(publish, {
     usage: "ls",
-    summary: "List this host's published ports, and all approvals",
+    summary: "List this host's published ports and all approvals",
     examples: [["publish ls", ""]],
   }).action(lazily(async () => (await import("../networks/publish.ts")).list));
 
   command(publish, {
     usage: "approve <host> <container> <port>",
-    summary: "Allow a host to publish ports of a container",
-    details: "Run it on an admin. At these ports of the container, the host can pose as any public address.",
+    summary: "Allow a host to publish a container's ports",
+    details:
+      "Run this command on an admin host. The approved host can impersonate any public address when it connects to these ports on the container.",
     examples: [["publish approve vps mail 25", ""]],
   })
     .option(network[0], network[1])
@@ -53,8 +60,8 @@ export function addCommands(program: Command): void {
   withWaitOptions(
     command(publish, {
       usage: "revoke <host> <container> <port>",
-      summary: "Withdraw a host's approval to publish ports",
-      details: "Run it on an admin. Connections that depend on the approval are closed.",
+      summary: "Revoke a host's approval to publish ports",
+      details: "Run this command on an admin host. Connections that depend on the approval are closed.",
       examples: [["publish revoke vps mail 25", ""]],
     }),
   )

@@ -7,27 +7,27 @@ import { withWaitOptions } from "./wait-options.ts";
 export function addCommands(program: Command): void {
   const route = noun(program, {
     usage: "route",
-    summary: "Reach networks behind other hosts",
+    summary: "List, add, approve and remove routes to external subnets",
     details:
-      "Hosts use most routes to private networks at once. Other routes wait for weave route accept. A container uses a route if you attach it with --route.",
+      "A route lets the mesh reach a subnet behind one of its hosts. Hosts start using most routes to private subnets automatically. Other routes must first be accepted with weave route accept. To make a container use a route, attach it with --route.",
     examples: [
-      ["route add 192.168.5.0/24", "on a host in that network"],
+      ["route add 192.168.5.0/24", "run on a host in that subnet"],
       ["route ls", ""],
     ],
   });
 
   command(route, {
     usage: "add <cidr>",
-    summary: "Make this host a gateway to a network",
+    summary: "Make this host a gateway to a subnet",
     details:
-      "CIDR is an IPv4 network, or default for all public addresses. Only containers use default. If several hosts add the same network, one is the gateway and the others take over when it fails. If this host is not an admin, an admin must approve the route.",
+      'CIDR is an IPv4 subnet, or "default" for all public addresses. Only containers use the default route.\n\nIf several hosts add the same subnet, one acts as the gateway and another takes over if it fails. Unless this host is an admin, the route requires an admin\'s approval.',
     examples: [
       ["route add 192.168.5.0/24", ""],
-      ["route add default", "traffic leaves with this host's address"],
-      ["route add 192.168.5.0/24 --two-way", "the network has a route to the mesh"],
+      ["route add default", "send internet traffic out from this host's address"],
+      ["route add 192.168.5.0/24 --two-way", "if the subnet has a route back to the mesh"],
     ],
   })
-    .option("--two-way", "do not masquerade, and let machines of the network connect to containers")
+    .option("--two-way", "disable masquerading and let machines in the subnet connect to containers")
     .action(checkingConfinement(lazily(async () => (await import("../networks/route.ts")).add)));
 
   command(route, {
@@ -38,63 +38,63 @@ export function addCommands(program: Command): void {
 
   command(route, {
     usage: "ls",
-    summary: "List the routes of all hosts",
+    summary: "List routes on all hosts",
     terms: {
       title: "States",
       entries: [
-        ["active", "the host is the gateway"],
-        ["standby", "the host takes over when the gateway fails"],
-        ["down", "the host does not answer"],
+        ["active", "the host is the current gateway"],
+        ["standby", "the host will take over if the gateway fails"],
+        ["down", "the host is not responding"],
         ["unapproved", "an admin must run weave route approve"],
-        ["closed", "this host is confined, and needs weave route approve --use"],
+        ["closed", "this host is confined, so an admin must run weave route approve --use"],
       ],
     },
     examples: [["route ls", ""]],
   })
-    .option("--bird", "(experimental) print this host's routes for the BGP daemon bird")
+    .option("--bird", "(experimental) print this host's routes as configuration for the BIRD routing daemon")
     .action(lazily(async () => (await import("../networks/route.ts")).list));
 
   command(route, {
     usage: "approve <host> <cidr>",
-    summary: "Allow a host to be a gateway, or to use a route",
+    summary: "Allow a host to act as a gateway or to use a route",
     details:
-      "Run it on an admin. The host can read and change all traffic to the network that is not encrypted. If the network is a subnet of the mesh's range, the host can send as every container in it.\n\nThe names are part of the approval, and end with it. --name replaces all its names, and --name none removes them. Without --name they stay.\n\nA confined host uses a route only after an approval with --use, which may name a part of the route's network.",
+      "Run this command on an admin host. A gateway can read and modify any unencrypted traffic to the subnet. If the subnet is within the mesh's address range, the gateway can also impersonate any container in it.\n\nDNS names set with --name are part of the approval and are removed along with it. Using --name replaces all existing names, and --name none removes them. If you omit the flag, the names are unchanged.\n\nA confined host can use a route only if you approve it with --use. That approval can cover just part of the route's subnet.",
     examples: [
-      ["route approve office 192.168.5.0/24", "office may be the gateway"],
+      ["route approve office 192.168.5.0/24", "let office act as the gateway"],
       ["route approve office 192.168.5.0/24 --name printer=192.168.5.50", ""],
-      ["route approve --use vps 192.168.5.50/32", "the confined host vps may reach this machine"],
+      ["route approve --use vps 192.168.5.50/32", "let confined host vps reach one machine"],
     ],
   })
-    .option("--use", "let a confined host use the route, and not be its gateway")
-    .option("--name <NAME=ADDRESS>", "name a machine of the network; repeatable", repeated)
+    .option("--use", "allow a confined host to use the route rather than act as its gateway")
+    .option("--name <NAME=ADDRESS>", "add a DNS name for a machine in the subnet; repeatable", repeated)
     .action(checkingConfinement(lazily(async () => (await import("../networks/route.ts")).approve)));
 
   command(route, {
     usage: "accept <cidr>",
-    summary: "Let this host's programs use the routes within a network",
+    summary: "Let programs on this host use the routes within a subnet",
     details:
-      "A gateway can read and change the traffic of its route. So a host's own programs wait for this command if a route has public addresses or one of the host's name servers, or if the host joined for some networks only. weave route ls shows such routes.\n\nIt holds for all routes within CIDR, also for future ones and other gateways. Containers with the label weave.route need no acceptance.",
+      "A gateway can read and modify the traffic on its route. For that reason, programs on this host do not use certain routes until you accept them. This applies if the route covers public addresses or one of the host's DNS servers, or if the host's invitation was limited to specific networks. To see these routes, run weave route ls.\n\nAccepting CIDR covers every route within it, including future routes and routes through other gateways. Containers with the weave.route label can use a route without it being accepted.",
     examples: [["route accept 203.0.113.0/24", ""]],
   }).action(lazily(async () => (await import("../networks/route.ts")).accept));
 
   command(route, {
     usage: "decline <cidr>",
-    summary: "Withdraw this host's acceptance of routes",
-    details: "Undoes every weave route accept within CIDR. Routes that do not need to be accepted stay in use.",
+    summary: "Stop using routes that this host has accepted",
+    details: "Undoes every weave route accept within CIDR. Routes that do not need to be accepted remain in use.",
     examples: [["route decline 203.0.113.0/24", ""]],
   }).action(lazily(async () => (await import("../networks/route.ts")).decline));
 
   withWaitOptions(
     command(route, {
       usage: "revoke <host> <cidr>",
-      summary: "Withdraw the approval of a route",
-      details: "Run it on an admin. It also removes the route of a host that is gone.",
+      summary: "Revoke a host's approval for a route",
+      details: "Run this command on an admin host. You can also use it to remove a route whose host no longer exists.",
       examples: [
         ["route revoke office 192.168.5.0/24", ""],
         ["route revoke --use vps 192.168.5.50/32", ""],
       ],
     }),
   )
-    .option("--use", "withdraw an approval that was given with --use")
+    .option("--use", "revoke an approval that was granted with --use")
     .action(lazily(async () => (await import("../networks/route.ts")).revoke));
 }

@@ -3,12 +3,12 @@ import type { Command } from "commander";
 import { command, lazily, noun } from "./command.ts";
 
 export function addCommands(program: Command): void {
-  program.commandsGroup("Networks, names and rules:");
+  program.commandsGroup("Networks, DNS and access control:");
   const service = noun(program, {
     usage: "service",
-    summary: "Show services and their replicas",
+    summary: "List and show load-balanced services and their replicas",
     details:
-      "Containers with the label weave.service=NAME are the replicas of the service NAME. Other containers resolve NAME to one stable address, which leads to the ready replicas on all hosts. tasks.NAME resolves to all running replicas.",
+      "Containers with the weave.service=NAME label are replicas of the service NAME. For other containers, NAME resolves to a single stable address that forwards connections to the ready replicas on all hosts. The name tasks.NAME resolves to the addresses of all running replicas.",
     examples: [
       ["service ls", ""],
       ["service show web", ""],
@@ -17,13 +17,14 @@ export function addCommands(program: Command): void {
 
   command(service, {
     usage: "ls",
-    summary: "List the services of all hosts",
-    details: "READY counts the replicas that get new connections, out of all that are not stopped.",
+    summary: "List services on all hosts",
+    details:
+      "The READY column shows how many replicas are receiving new connections, out of all replicas that are not stopped.",
     terms: {
       title: "Health",
       entries: [
-        ["ok", "a replica is ready, and none is unhealthy or unreachable"],
-        ["degraded", "a replica is ready, but others are unhealthy or unreachable"],
+        ["ok", "at least one replica is ready, and none are unhealthy or unreachable"],
+        ["degraded", "at least one replica is ready, but others are unhealthy or unreachable"],
         ["down", "no replica is ready, so connections are rejected"],
       ],
     },
@@ -32,27 +33,27 @@ export function addCommands(program: Command): void {
       ["service ls --network shop", ""],
     ],
   })
-    .option("--network <NETWORK>", "only the services of this network")
+    .option("--network <NETWORK>", "list only the services on this network")
     .action(lazily(async () => (await import("../networks/service.ts")).list));
 
   command(service, {
     usage: "show <service>",
-    summary: "Show a service's address, and the state of each replica",
+    summary: "Show a service's address and the state of each replica",
     terms: {
       title: "States",
       entries: [
-        ["ready", "it gets new connections"],
-        ["unhealthy", "its health check fails or has not passed yet, or it is paused"],
-        ["stopping", "it has received its stop signal, and keeps its open connections"],
-        ["unreachable", "its host is offline, or this host cannot reach it"],
-        ["stopped", "the container exists, but is not running"],
+        ["ready", "the replica is receiving new connections"],
+        ["unhealthy", "the replica is paused, or its health check is failing or has not passed yet"],
+        ["stopping", "the replica has received its stop signal; existing connections stay open"],
+        ["unreachable", "the replica's host is offline or cannot be reached from this host"],
+        ["stopped", "the container exists but is not running"],
       ],
     },
     examples: [
       ["service show web", ""],
-      ["service show web --network shop", "if several networks have a service web"],
+      ["service show web --network shop", "if several networks have a service named web"],
     ],
   })
-    .option("--network <NETWORK>", "the service's network")
+    .option("--network <NETWORK>", "network that the service is on")
     .action(lazily(async () => (await import("../networks/service.ts")).show));
 }

@@ -23,7 +23,7 @@ export function explainUsageError(program: Command, words: readonly string[], re
   return [
     `unknown command "${typed}"`,
     ...section("Did you mean:", meant),
-    ...section(`Commands of weave ${fullName(command)}:`, others),
+    ...section(`Subcommands of weave ${fullName(command)}:`, others),
     ...(meant.length === 0 ? exampleLines(command) : []),
     "Run weave --help-all to list all commands",
   ].join("\n");

@@ -10,9 +10,9 @@ export function withWaitOptions(made: Command): Command {
     .addOption(
       durationOption(
         "--timeout",
-        `how long to wait until the hosts enforce the change, such as 10s or 5m (default: ${defaultWaitMs / 1_000}s)`,
+        `how long to wait for hosts to enforce the change, such as 10s or 5m (default: ${defaultWaitMs / 1_000}s)`,
         { max: "24h" },
       ),
     )
-    .option("--wait-offline", "also wait for offline hosts, and fail without them");
+    .option("--wait-offline", "also wait for offline hosts, and fail if they do not confirm the change in time");
 }

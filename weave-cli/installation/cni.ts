@@ -26,7 +26,10 @@ export async function installCni(options: InstallCniOptions): Promise<void> {
   const before = files.inodesOfCniFiles(options);
   const executables = files.placePlugins(options);
   const configuration = files.networkFile(options);
-  await assureReady(options.timeout, `the plugins are installed, but ${configuration} needs a ready router`);
+  await assureReady(
+    options.timeout,
+    `the plugins are installed, but ${configuration} cannot be written until the router is ready`,
+  );
   const placed = await files.placeNetwork(options);
   const changed = files.inodesOfCniFiles(options) !== before;
   const earlier = files.earlierNetworks(options);
@@ -35,13 +38,13 @@ export async function installCni(options: InstallCniOptions): Promise<void> {
       ...done.executables.map((file) => `installed ${file}`),
       done.kept ? `kept the existing ${done.configuration}` : `installed ${done.configuration}`,
       ...(done.kept ? [] : done.missing).map(
-        (type) => `left out the plugin ${type}, because ${options.binDir} does not have it`,
+        (type) => `skipped the ${type} plugin because it is not in ${options.binDir}`,
       ),
     ].join("\n"),
   );
   for (const file of earlier)
     note(
-      `weave: warning: runtimes use ${file} instead of ${configuration}. Remove it, or rename it so that it sorts later`,
+      `weave: warning: container runtimes will use ${file} instead of ${configuration}; remove that file, or rename it so that it sorts later`,
     );
 }
 

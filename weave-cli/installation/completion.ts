@@ -33,7 +33,7 @@ const shells = Object.keys(scripts);
 /** @throws API_REQUEST_INVALID */
 export function completion(shell: string): void {
   const script = (scripts as Readonly<Record<string, string>>)[shell];
-  if (script === undefined) throw invalidField("shell", `unknown shell ${shell}. Use ${shells.join(", ")}`);
+  if (script === undefined) throw invalidField("shell", `unknown shell "${shell}"; use one of ${shells.join(", ")}`);
   printLines(script);
 }
 

@@ -52,7 +52,7 @@ test("each command has a manual page, of which groff has nothing to say", async 
     const summaries = pages.map(
       (page) => /^weave.* \\- (.*)$/m.exec(readFileSync(`${directory}/${page}`, "utf8"))?.[1],
     );
-    const summary = /^[A-Z][a-z]+ (?=.{0,60}$).*[^.]$/;
+    const summary = /^[A-Z][a-z]+,? (?=.{0,60}$).*[^.]$/;
     expect(summaries.filter((text) => !summary.test(text?.replaceAll("\\-", "-") ?? ""))).toEqual([]);
     const { stdout, stderr } = await run("groff", [
       "-man",

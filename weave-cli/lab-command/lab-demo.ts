@@ -58,7 +58,7 @@ export async function demonstrate(options: DemoOptions): Promise<void> {
   if (played === undefined) return;
   say(closing(options));
   const map = options.map ? await labMapLink(options.name, "h1") : undefined;
-  if (map !== undefined) say(`\nThe map of its mesh, from h1:\n${linkText(map)}`);
+  if (map !== undefined) say(`\nMap of the mesh, as seen from h1:\n${linkText(map)}`);
   if (options.json) print(options, { ...played, kept: options.keep, map }, () => "");
 }
 
@@ -66,7 +66,7 @@ export async function demonstrate(options: DemoOptions): Promise<void> {
 async function play(stage: Stage) {
   const { name, signal, say } = stage;
   if (stage.map) await buildMap();
-  say("Three virtual hosts on this machine: the server h1, and h2 and h3 behind NATs.");
+  say("Starting three virtual hosts on this machine: a server (h1) and two hosts behind NAT (h2 and h3).");
   // This call is outside the `try`, because it fails if the lab already exists, and that lab must not be removed.
   // `labUp` itself removes a lab that fails to start.
   const lab = await labUp({
@@ -85,10 +85,10 @@ async function play(stage: Stage) {
     const before = await showRound(stage, "direct");
     const link = { lab: name, from: "h2", to: "h3", oneWay: false };
     await labCut(link);
-    say("\nNow the link between h2 and h3 is cut.");
+    say("\nThe link between h2 and h3 is now cut.");
     const after = await showRound(stage, "relayed");
     say(
-      `\nTraffic continued after ${(after.silentMs / 1_000).toFixed(1)} s. h1 forwards the packets, and cannot read them.`,
+      `\nTraffic resumed after ${(after.silentMs / 1_000).toFixed(1)} s. h1 is relaying the packets but cannot read them.`,
     );
     await labHeal(link);
     const withoutServer = await showServerOff(stage);
@@ -109,14 +109,14 @@ async function showServerOff(stage: Stage): Promise<Round> {
   const { name, say } = stage;
   await playRound(stage, "h3c1", "direct");
   await labKill(name, "h1", "host");
-  say("\nThe link is restored. Now the server h1 loses its power, and then h3 starts the container web.");
+  say("\nThe link is restored. Next, the server h1 loses power, and h3 starts a new container named web.");
   const host = hostNamed(await readLab(name), "h3");
   // Name the namespace like that of a second container, because `labDown` finds a lab's namespaces by their names.
   const netns = `${host.netns}c2`;
   await makeContainer(netns);
   await attachContainers({ ...host, containers: [{ name: "web", netns }] });
   const { answers, ...round } = await playRound(stage, "web", "direct");
-  say(["\nh2c1# ping web", ...answers, "\nh2 found the new name without the server."].join("\n"));
+  say(["\nh2c1# ping web", ...answers, "\nh2 resolved the new name even though the server is offline."].join("\n"));
   return round;
 }
 
@@ -141,8 +141,8 @@ async function playRound({ name, signal }: Stage, to: string, expected: HostView
     if (answers[0] === undefined || hosts.find((host) => host.name === "h3")?.path !== expected) continue;
     return { answers: answers.map(([line]) => line), silentMs: (Number(answers[0][1]) - 1) * pingEveryMs, hosts };
   }
-  const what = answers.length === 0 ? `h2c1 does not reach ${to} by name` : `h2 has no ${expected} path to h3`;
-  throw labError("LAB_NOT_READY", `${what}. To check this machine, run weave doctor`, { lab: name, what: "h2" });
+  const what = answers.length === 0 ? `h2c1 cannot reach ${to} by name` : `h2 has no ${expected} path to h3`;
+  throw labError("LAB_NOT_READY", `${what}; run weave doctor to check this machine`, { lab: name, what: "h2" });
 }
 
 /** Suggests commands to try next. */
@@ -151,18 +151,18 @@ export function closing({ keep, name: labName }: DemoOptions): string {
   // Only root sees root's labs.
   const isSudo = process.env["SUDO_USER"] !== undefined && !isInUserNamespace;
   const weave = `${isSudo ? "sudo " : ""}${typedCommand()}`;
-  if (!keep) return `\nThe lab is removed. To keep it: ${weave} lab --keep${name}`;
+  if (!keep) return `\nThe lab has been removed. To keep it next time, run: ${weave} lab --keep${name}`;
   const tries = [
     [`${weave} lab exec${name} h2 -- weave status`, "list the hosts"],
-    [`${weave} lab exec${name} h2c1 -- ping -c 3 h3c1`, "from a container of h2 to one of h3"],
-    [`${weave} lab loss${name} h1 h3 10%`, "lose packets on a link"],
+    [`${weave} lab exec${name} h2c1 -- ping -c 3 h3c1`, "ping a container on h3 from one on h2"],
+    [`${weave} lab loss${name} h1 h3 10%`, "add packet loss to a link"],
     [`${weave} lab kill${name} h3`, "kill a router; containers stay connected"],
     [`${weave} lab exec${name} h1 -- weave host rm h3`, "remove a host from the mesh"],
     [`${weave} lab down${name}`, "remove the lab"],
   ] as const;
   const width = maxOf(tries.map(([line]) => line.length));
   const shown = tries.map(([line, what]) => `  ${line.padEnd(width)}   ${what}`);
-  return ["\nh1 runs again, and the lab stays up. Try:", ...shown].join("\n");
+  return ["\nh1 is back online, and the lab is still running. Try these commands:", ...shown].join("\n");
 }
 
 /**

@@ -22,7 +22,7 @@ function addressesText({ address, nat, layout, privateAddress, uplink2Address }:
 }
 
 export function labsText(labs: readonly LabView[]): string {
-  return labs.length === 0 ? "no labs; weave lab up creates one" : labs.map(labText).join("\n\n");
+  return labs.length === 0 ? "no labs found; run weave lab up to create one" : labs.map(labText).join("\n\n");
 }
 
 /**

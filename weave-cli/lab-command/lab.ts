@@ -59,10 +59,10 @@ interface LinkOptions extends NamedOptions {
 }
 
 const natHelp =
-  "put hosts behind a NAT. KIND is full-cone, restricted, port-restricted, symmetric (random ports), symmetric-sequential, double (two port-restricted NATs), no-firewall (its router accepts unsolicited packets) or udp-blocked (TCP only)";
+  "put hosts behind NAT. KIND is full-cone, restricted, port-restricted, symmetric (random ports), symmetric-sequential, double (two port-restricted NATs), no-firewall (the home router accepts unsolicited packets) or udp-blocked (TCP only)";
 
 const layoutHelp =
-  "connect hosts as in a cloud or on a laptop. KIND is cloud (a private address behind a 1:1 NAT), two-cards (a public and a private card), vagrant (a NAT and a host-only network) or two-uplinks (two default routes, each behind a NAT). Hosts of one kind share its private network";
+  "simulate the network setup of a cloud instance or a laptop. KIND is cloud (a private address behind 1:1 NAT), two-cards (a public and a private interface), vagrant (NAT plus a host-only network) or two-uplinks (two default routes, each behind NAT). Hosts of the same kind share a private network";
 
 /** Adds the command `lab` and its subcommands to the program, and returns it. */
 export function addLab(program: Command): Command {
@@ -70,17 +70,17 @@ export function addLab(program: Command): Command {
     usage: "lab",
     summary: "Run a mesh of virtual hosts on this machine",
     details:
-      "Without a subcommand: starts an encrypted mesh of a server and two hosts behind NATs, connects their containers by name, cuts a link, and switches the server off.\n\nA lab needs no root where user namespaces are allowed. Each user sees only their own labs, so if you start one with sudo, use sudo for its other commands too.",
+      "Without a subcommand, runs a demo. The demo starts an encrypted mesh with one server and two hosts behind NAT, and connects their containers by name. It then cuts a link and powers off the server.\n\nYou do not need root to run a lab if user namespaces are enabled. Each user sees only their own labs, so if you start a lab with sudo, use sudo for all other commands on that lab too.",
     examples: [
-      ["lab", "a demonstration"],
-      ["lab --map", "with a map in the browser"],
+      ["lab", "run the demo"],
+      ["lab --map", "run the demo, then view the mesh in a browser"],
       ["lab up --hosts 5 --topology ring", ""],
     ],
   }).enablePositionalOptions();
   lab
-    .option("--keep", "do not remove the lab afterwards")
-    .option("--map", "like --keep, and print a link to the map")
-    .option("--name <NAME>", "the lab's name", labNameDefault)
+    .option("--keep", "keep the lab running after the demo")
+    .option("--map", "keep the lab running and print a link to its map")
+    .option("--name <NAME>", "name of the lab", labNameDefault)
     .action(({ name, keep = false, map = false, json = false }: DemoFlags) =>
       demonstrate({ name, keep: keep || map, map, json }),
     );
@@ -96,32 +96,32 @@ function addLife(lab: Command): void {
     usage: "up",
     summary: "Create a lab",
     details:
-      "The first host without a NAT is the admin, and invites the others. Returns when all hosts are connected and all containers have an address.",
+      "The first host that is not behind NAT becomes the admin and invites the others. The command returns once all hosts are connected and every container has an address.",
     examples: [
-      ["lab up", "three hosts with a container each"],
+      ["lab up", "three hosts with one container each"],
       ["lab up --hosts 3 --topology line", "h1 - h2 - h3: h2 relays traffic"],
       ["lab up --nat h1=port-restricted,h2=symmetric", "two home networks and a server"],
       ["lab up --layout h2=cloud,h3=cloud", "two hosts in one cloud network"],
       ["lab up --layout h2=two-uplinks", "h2 has a second uplink"],
     ],
   })
-    .option("--hosts <COUNT>", "number of hosts: h1, h2, ...", "3")
-    .option("--containers <COUNT>", "containers per host: h1c1, h1c2, ...", "1")
-    .addOption(new Option("--topology <TOPOLOGY>", "which hosts have links").choices(topologies).default("full"))
+    .option("--hosts <COUNT>", "number of hosts, named h1, h2 and so on", "3")
+    .option("--containers <COUNT>", "number of containers per host, named h1c1, h1c2 and so on", "1")
+    .addOption(new Option("--topology <TOPOLOGY>", "how the hosts are linked").choices(topologies).default("full"))
     .addOption(
-      new Option("--underlay <FAMILY>", "address families between the hosts").choices(underlays).default("both"),
+      new Option("--underlay <FAMILY>", "address families available between hosts").choices(underlays).default("both"),
     )
     .option("--nat <HOST=KIND,...>", natHelp)
     .option("--layout <HOST=KIND,...>", layoutHelp)
     .addOption(
-      durationOption("--nat-timeout", "how long a NAT keeps an unused mapping", {
+      durationOption("--nat-timeout", "how long a NAT keeps an idle mapping", {
         min: "1s",
         max: "24h",
         default: "2m",
       }),
     )
-    .option("--open", "launch the hosts with --open: no invitations, no encryption")
-    .option("--flag <FLAG...>", "flags for weave launch, such as --flag=--mtu=1200")
+    .option("--open", "launch the hosts with --open, which disables invitations and encryption")
+    .option("--flag <FLAG...>", "flags to pass to weave launch, such as --flag=--mtu=1200")
     .action(async (options: UpOptions) => {
       const say = options.json ? () => {} : note;
       const request = {
@@ -162,10 +162,10 @@ function addLife(lab: Command): void {
   }).action(async (options: { json?: boolean }) => print(options, await labList(), labsText));
   labCommand(lab, {
     usage: "ping",
-    summary: "Ping from every container to every other",
+    summary: "Ping between every pair of containers",
     examples: [["lab ping", ""]],
   })
-    .option("--ipv6", "over IPv6, in a lab that was started with --flag=--ipv6")
+    .option("--ipv6", "use IPv6; the lab must have been started with --flag=--ipv6")
     .action(async (options: NamedOptions & { ipv6?: boolean }) => {
       const results = await pingMatrix(await labShow(options.name), { ipv6: options.ipv6 ?? false });
       print(options, results, matrixText);
@@ -174,9 +174,9 @@ function addLife(lab: Command): void {
     });
   labCommand(lab, {
     usage: "map [host]",
-    summary: "Print a link to the map of the mesh",
+    summary: "Print a link to a map of the lab's mesh",
     examples: [
-      ["lab map", "as h1 sees the mesh"],
+      ["lab map", "show the mesh as seen from h1"],
       ["lab map h2", ""],
     ],
   }).action(async (host: string | undefined, options: NamedOptions) => {
@@ -187,7 +187,7 @@ function addLife(lab: Command): void {
     usage: "kill <host>",
     summary: "Kill a router, its datapath process, or the whole host",
     examples: [
-      ["lab kill h2", "the router"],
+      ["lab kill h2", "kill the router"],
       ["lab kill h2 --datapath", ""],
       ["lab kill h2 --host", ""],
     ],
@@ -203,7 +203,7 @@ function addLife(lab: Command): void {
     });
   labCommand(lab, {
     usage: "start <host>",
-    summary: "Start a host again after lab kill",
+    summary: "Restart a host after weave lab kill",
     examples: [["lab start h2", ""]],
   }).action(async (host: string, options: NamedOptions) => {
     await labStart(options.name, host);
@@ -214,16 +214,18 @@ function addLife(lab: Command): void {
 function addRoam(lab: Command): void {
   labCommand(lab, {
     usage: "roam <host>",
-    summary: "Move a running host to another underlay address",
+    summary: "Move a running host to a different underlay address",
     details:
-      "All connections to the old address break, as for a laptop in a new network. If the host is behind a NAT, the NAT gets a new address and loses its mappings.",
+      "All connections to the old address break, as they do when a laptop moves to a new network. If the host is behind NAT, the NAT device gets a new address and loses its mappings.",
     examples: [
-      ["lab roam h1", "from 10.99.0.1 to 10.99.1.1"],
-      ["lab roam h1 --to ipv6", "to a network without IPv4"],
+      ["lab roam h1", "move from 10.99.0.1 to 10.99.1.1"],
+      ["lab roam h1 --to ipv6", "move to an IPv6-only network"],
     ],
   })
     .addOption(
-      new Option("--to <FAMILY>", "address families in the new network (default: as before)").choices(families),
+      new Option("--to <FAMILY>", "address families available on the new network; unchanged by default").choices(
+        families,
+      ),
     )
     .action(async (host: string, options: NamedOptions & { to?: Family }) => {
       const move = await labRoam(options.name, host, options.to);
@@ -234,7 +236,7 @@ function addRoam(lab: Command): void {
 function addLinks(lab: Command): void {
   const link = (text: CommandText, change: (choice: LinkChoice, value: string) => Promise<void>) =>
     labCommand(lab, text)
-      .option("--one-way", "only packets from the first host to the second")
+      .option("--one-way", "affect only packets sent from FROM to TO")
       .action(async function (this: Command) {
         const [from = "", to = "", value = ""] = this.args;
         const options = this.opts<LinkOptions>();
@@ -244,21 +246,21 @@ function addLinks(lab: Command): void {
   const cuts = [
     ["lab cut h1 h2", ""],
     ["lab cut h1 h2 --one-way", ""],
-    ["lab cut h2 uplink1", "h2 keeps its link and loses the internet"],
+    ["lab cut h2 uplink1", "h2 loses internet access, but its link stays up"],
   ] as const;
   const details =
-    "TO can also be a cable of FROM: uplink1, uplink2 or private. The cable then carries no packets, but its link stays up.";
+    "TO can also be one of the cables attached to FROM: uplink1, uplink2 or private. The cable then drops all packets, but its link stays up.";
   const heals = [
     ["lab heal h1 h2", ""],
     ["lab heal h2 uplink1", ""],
   ] as const;
   link({ usage: "cut <from> <to>", summary: "Drop all packets between two hosts", details, examples: cuts }, labCut);
-  link({ usage: "heal <from> <to>", summary: "Undo lab cut", examples: heals }, labHeal);
+  link({ usage: "heal <from> <to>", summary: "Restore a link after weave lab cut", examples: heals }, labHeal);
   const effects: readonly (readonly [string, string, string, string, (text: string) => Partial<LineRule>])[] = [
     [
       "loss",
       "percent",
-      "Drop some of the packets between two hosts",
+      "Drop a percentage of packets between two hosts",
       "5%",
       (text) => ({ lossPpm: parsePercentPpm(text) }),
     ],
@@ -272,30 +274,30 @@ function addLinks(lab: Command): void {
     [
       "reorder",
       "percent",
-      "Reorder some of the packets between two hosts",
+      "Reorder a percentage of packets between two hosts",
       "1%",
       (text) => ({ reorderPpm: parsePercentPpm(text) }),
     ],
     [
       "duplicate",
       "percent",
-      "Duplicate some of the packets between two hosts",
+      "Duplicate a percentage of packets between two hosts",
       "1%",
       (text) => ({ duplicatePpm: parsePercentPpm(text) }),
     ],
-    ["rate", "rate", "Limit the rate between two hosts", "10mbit", (text) => ({ rateBps: parseRateBps(text) })],
+    ["rate", "rate", "Limit the bandwidth between two hosts", "10mbit", (text) => ({ rateBps: parseRateBps(text) })],
     [
       "queue",
       "duration",
-      "Let packets wait this long for a limited rate",
+      "Set how long packets can queue on a rate-limited link",
       "3s",
       (text) => ({ queueUs: parseDurationUs(text) }),
     ],
-    ["mtu", "bytes", "Drop packets above a size between two hosts", "1400", (text) => ({ mtu: parseMtu(text) })],
+    ["mtu", "bytes", "Drop packets above a given size between two hosts", "1400", (text) => ({ mtu: parseMtu(text) })],
   ];
   for (const [name, placeholder, summary, example, ruleOf] of effects) {
     const examples = [[`lab ${name} h1 h2 ${example}`, ""]] as const;
-    const details = `${placeholder.toUpperCase()} 0 undoes it.`;
+    const details = `To undo this, set ${placeholder.toUpperCase()} to 0.`;
     const text = { usage: `${name} <from> <to> <${placeholder}>`, summary, details, examples };
     link(text, (choice, value) => labSetLine(choice, ruleOf(value)));
   }
@@ -304,10 +306,10 @@ function addLinks(lab: Command): void {
 function addExec(lab: Command): void {
   labCommand(lab, {
     usage: "exec <host|container> <command...>",
-    summary: "Run a program in a host or a container of the lab",
+    summary: "Run a command on a lab host or in a lab container",
     examples: [
       ["lab exec h1 -- weave status", ""],
-      ["lab exec h1c1 -- ip address", "in a container"],
+      ["lab exec h1c1 -- ip address", "run in a container"],
     ],
   })
     .passThroughOptions()
@@ -319,5 +321,5 @@ function addExec(lab: Command): void {
 
 /** Adds a subcommand that acts on a single lab, and therefore has the flag `--name`. */
 function labCommand(lab: Command, text: CommandText): Command {
-  return command(lab, text).option("--name <NAME>", "the lab's name", labNameDefault);
+  return command(lab, text).option("--name <NAME>", "name of the lab", labNameDefault);
 }

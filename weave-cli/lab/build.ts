@@ -58,9 +58,13 @@ async function register(lab: Lab): Promise<void> {
   await using _lock = await takeLock();
   if ((await labNames()).includes(lab.name)) {
     const remove = `weave lab down${nameFlag(lab.name)}`;
-    throw labError("LAB_EXISTS", `lab ${lab.name} is up, or was left over; remove it with: ${remove}`, {
-      lab: lab.name,
-    });
+    throw labError(
+      "LAB_EXISTS",
+      `lab ${lab.name} is already running or was not cleaned up; to remove it, run: ${remove}`,
+      {
+        lab: lab.name,
+      },
+    );
   }
   // Remove the namespaces of an earlier lab with this name, which may remain although its files are gone.
   await clearLab(lab.name);
@@ -107,24 +111,24 @@ function check(lab: Lab): void {
   bounded(lab.containers, 0, containersMax, "containers");
   for (const name of Object.keys(lab.nats ?? {})) {
     if (hostNamed(lab, name).nat !== "none" && lab.underlay === "ipv6") {
-      throw invalidArgument(name, `${name} cannot be behind a NAT: NATs need IPv4, which this lab lacks`);
+      throw invalidArgument(name, `${name} cannot be behind NAT in an IPv6-only lab, because NAT requires IPv4`);
     }
   }
   for (const name of Object.keys(lab.layouts ?? {})) {
     hostNamed(lab, name);
     if (lab.nats?.[name] !== undefined) {
-      throw invalidArgument(name, `${name} cannot have both --nat and --layout: its layout decides on its NAT`);
+      throw invalidArgument(name, `${name} cannot have both --nat and --layout, because the layout determines its NAT`);
     }
     if (lab.underlay === "ipv6") {
-      throw invalidArgument(name, `${name} cannot have a layout: layouts need IPv4, which this lab lacks`);
+      throw invalidArgument(name, `${name} cannot have a layout in an IPv6-only lab, because layouts require IPv4`);
     }
   }
   const apart = hostsNotJoined(lab).map((host) => host.name);
   if (apart.length > 0) {
-    const why = "two hosts behind NATs cannot dial each other";
+    const why = "two hosts that are both behind NAT cannot dial each other";
     throw invalidArgument(
       apart.join(" "),
-      `h1 and ${apart.join(", ")} would never connect: ${why}. Leave one host without a NAT`,
+      `h1 and ${apart.join(", ")} would never connect, because ${why}; leave at least one host without NAT`,
     );
   }
   if (lab.natTimeoutSeconds !== undefined) bounded(lab.natTimeoutSeconds, 1, 86_400, "seconds of NAT timeout");
@@ -141,5 +145,5 @@ function hostsNotJoined(lab: Lab): readonly LabHost[] {
 
 function bounded(value: number, min: number, max: number, what: string): void {
   if (Number.isInteger(value) && value >= min && value <= max) return;
-  throw invalidArgument(String(value), `a lab has ${min} to ${max} ${what}, not ${value}`);
+  throw invalidArgument(String(value), `a lab must have ${min} to ${max} ${what}, not ${value}`);
 }

@@ -14,15 +14,13 @@ export function parseHostKinds<Kind extends string>(
   for (const part of text.split(",")) {
     const [host = "", word = "", ...rest] = part.split("=");
     if (host === "" || word === "" || rest.length > 0) {
-      throw invalidArgument(part, `${JSON.stringify(part)} is not HOST=KIND, such as h1=${kinds[1]}`);
+      throw invalidArgument(part, `${JSON.stringify(part)} is not in the form HOST=KIND, such as h1=${kinds[1]}`);
     }
-    if (host in kindOf) throw invalidArgument(text, `${host} is named twice, and can have only one kind of ${noun}`);
+    if (host in kindOf)
+      throw invalidArgument(text, `${host} is listed twice; a host can have only one kind of ${noun}`);
     const kind = kinds.find((known) => known === word);
     if (kind === undefined) {
-      throw invalidArgument(
-        word,
-        `${JSON.stringify(word)} is not a kind of ${noun}; the kinds are ${kinds.join(", ")}`,
-      );
+      throw invalidArgument(word, `unknown kind of ${noun} ${JSON.stringify(word)}; use one of ${kinds.join(", ")}`);
     }
     kindOf[host] = kind;
   }

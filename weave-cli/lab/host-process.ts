@@ -148,10 +148,10 @@ export async function awaitRouter(lab: Lab, host: LabHost, idleMsMax = 60_000, s
   });
   if (outcome.ok && outcome.value === "ready") return;
   const said = await lastLineOf(consoleLog(host));
-  const how = outcome.ok ? "its process ended" : `it ${outcome.error} while ${progress.step()}`;
+  const how = outcome.ok ? "its process exited" : `it ${outcome.error} while ${progress.step()}`;
   throw labError(
     "LAB_NOT_READY",
-    `the router of ${host.name} did not become ready: ${how}; the last line of its log: ${said || "none"}`,
+    `the router on ${host.name} did not become ready: ${how}; last log line: ${said || "none"}`,
     { lab: lab.name, what: host.name, answer, log: consoleLog(host) },
   );
 }

@@ -43,14 +43,18 @@ async function chosen(choice: LinkChoice): Promise<{ lab: Lab; pairs: readonly H
   const from = hostNamed(lab, choice.from);
   const to = hostNamed(lab, choice.to);
   if (from.number === to.number) {
-    throw invalidArgument(to.name, `both ends of the link are ${from.name}. Name two different hosts`);
+    throw invalidArgument(to.name, `both ends of the link are ${from.name}; specify two different hosts`);
   }
   if (!isLinked(lab, from.number, to.number)) {
-    throw labError("LAB_LINK_ABSENT", `the ${lab.topology} of lab ${lab.name} has no link ${from.name} - ${to.name}`, {
-      lab: lab.name,
-      from: from.name,
-      to: to.name,
-    });
+    throw labError(
+      "LAB_LINK_ABSENT",
+      `lab ${lab.name} has no link between ${from.name} and ${to.name} in its ${lab.topology} topology`,
+      {
+        lab: lab.name,
+        from: from.name,
+        to: to.name,
+      },
+    );
   }
   const there = [from, to] as const;
   return { lab, pairs: choice.oneWay ? [there] : [there, [to, from]] };
@@ -62,7 +66,8 @@ async function changeCut(choice: LinkChoice, change: "add" | "delete"): Promise<
     const { lab, pairs } = await chosen(choice);
     return changePairs(lab, "cut", change, pairs);
   }
-  if (choice.oneWay) throw invalidArgument(cable, `--one-way needs two hosts; ${cable} is cut in both directions`);
+  if (choice.oneWay)
+    throw invalidArgument(cable, `--one-way requires two hosts; ${cable} can only be cut in both directions`);
   const lab = await readLab(choice.lab);
   const ports = portsOfCable(hostNamed(lab, choice.from), cable);
   if (ports.length === 0) {

@@ -23,7 +23,7 @@ export async function takeLock(): Promise<AsyncDisposable> {
   }
   throw labError(
     "LAB_NOT_READY",
-    `another weave lab command has held the lock for ${timeoutMs / 1_000} s. Try again when it has ended`,
+    `another weave lab command has held the lock for ${timeoutMs / 1_000} s; try again when it has finished`,
     {
       what: "lock",
     },

@@ -57,7 +57,7 @@ is_confined() {
 }
 
 refuse_container() {
-  refuse "$1" 'If this is a container, start it with --privileged, and run the lab as its root:' \
+  refuse "$1" 'If this is a container, start it with --privileged, and run the lab as root inside it:' \
     '  docker run --privileged ...'
 }
 
@@ -74,7 +74,7 @@ refuse_namespaces() {
   elif setting_is user/max_user_namespaces 0; then
     why='user namespaces are disabled (user.max_user_namespaces is 0)'
   elif setting_is kernel/unprivileged_userns_clone 0; then
-    why='user namespaces are reserved for root (kernel.unprivileged_userns_clone is 0)'
+    why='only root can create user namespaces (kernel.unprivileged_userns_clone is 0)'
   elif setting_is kernel/apparmor_restrict_unprivileged_userns 1; then
     why='AppArmor restricts user namespaces (kernel.apparmor_restrict_unprivileged_userns is 1)'
   else
@@ -99,7 +99,7 @@ probe() {
 
 check_namespaces() {
   for program in unshare nsenter flock mount; do
-    command -v $program >/dev/null || refuse "the program $program is missing." 'Install util-linux. On Debian or Ubuntu:' \
+    command -v $program >/dev/null || refuse "$program is not installed." 'Install util-linux. On Debian or Ubuntu:' \
       "  $(as_root apt-get install util-linux mount)"
   done
   probe
@@ -122,7 +122,7 @@ check_tun() {
   [ -c $tun ] && (: <>$tun) 2>/dev/null && return
   if [ -c $tun ] && ! { [ -r $tun ] && [ -w $tun ]; } && [ "$(id -u)" != 0 ] && ! is_confined; then
     refuse "this user is not allowed to open $tun." 'Run the lab as root:' "  $(again_as_root "$@")" \
-      'Or give the device the mode that it has on most systems:' "  $(as_root chmod 666 $tun)"
+      'Or give the device the permissions that it has on most systems:' "  $(as_root chmod 666 $tun)"
   fi
   if [ -c $tun ]; then why='cannot be opened'; else why='does not exist'; fi
   refuse "$tun $why." 'Load its kernel module:' "  $(as_root modprobe tun)" \
@@ -147,7 +147,7 @@ open_namespaces() {
 # namespace, which is what the search covers, needs no file. All users share that lock, so existing labs do not wait for it.
 lock_creation() {
   exec 9</proc/self/ns/pid
-  flock -w 60 9 || refuse 'another process has held the lock for new labs for 60 s.' 'Find it with lslocks, or try again when it has exited.'
+  flock -w 60 9 || refuse 'another process has held the lab creation lock for 60 s.' 'Find it with lslocks, or try again when it has exited.'
 }
 
 # mirror DIRECTORY ENTRY...: replaces the directory by a writable one with these entries of the original. An overlay would

@@ -49,15 +49,18 @@ export async function labRoam(name: string, hostName: string, family?: Family): 
 function moved(lab: Lab, host: LabHost, wanted: Family | undefined): Lab {
   const family = wanted ?? lab.places?.[host.name]?.family ?? lab.underlay ?? "both";
   const refuse = (why: string) => invalidArgument(host.name, why);
-  if (host.moves === movesMax) throw refuse(`${host.name} has moved ${movesMax} times, and there is no address left`);
+  if (host.moves === movesMax)
+    throw refuse(`${host.name} has already moved ${movesMax} times, and there are no addresses left`);
   if (lab.layouts !== undefined && host.moves > 0) {
-    throw refuse(`${host.name} has moved before, and a lab with --layout has public addresses for only one move`);
+    throw refuse(
+      `${host.name} has already moved, and a lab with --layout only has enough public addresses for one move`,
+    );
   }
   if (host.nat !== "none" && wanted !== undefined && wanted !== "ipv4") {
-    throw refuse(`${host.name} is behind a NAT and has IPv4 alone; it can only move --to ipv4`);
+    throw refuse(`${host.name} is behind NAT and supports only IPv4; use --to ipv4`);
   }
   if (lab.underlay === "ipv6" && family !== "ipv6") {
-    throw refuse(`no host on the underlay of lab ${lab.name} has IPv4; ${host.name} can only move --to ipv6`);
+    throw refuse(`lab ${lab.name} has an IPv6-only underlay; use --to ipv6 to move ${host.name}`);
   }
   return { ...lab, places: { ...lab.places, [host.name]: { moves: host.moves + 1, family } } };
 }

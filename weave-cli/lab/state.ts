@@ -134,7 +134,10 @@ export function labDirectory(name: string): string {
 /** @throws LAB_INVALID_ARGUMENT */
 export function checkLabName(name: string): void {
   if (namePattern.test(name)) return;
-  throw invalidArgument(name, `a lab's name is 1 to 24 of a-z, 0-9 and -, not ${JSON.stringify(name)}`);
+  throw invalidArgument(
+    name,
+    `invalid lab name ${JSON.stringify(name)}; use 1 to 24 lowercase letters, digits and hyphens`,
+  );
 }
 
 /** @throws LAB_UNKNOWN */
@@ -147,9 +150,9 @@ export async function readLab(name: string): Promise<Lab> {
 
 /** Returns an error with the code LAB_UNKNOWN. */
 export function unknownLab(name: string): WeaveError {
-  const remedy = `weave lab ls lists your labs, and weave lab up${nameFlag(name)} creates this one`;
-  const users = "A lab that was started with sudo is visible only with sudo, and the other way round";
-  return labError("LAB_UNKNOWN", `there is no lab ${name}; ${remedy}. ${users}`, { lab: name });
+  const remedy = `run weave lab ls to list your labs, or weave lab up${nameFlag(name)} to create it`;
+  const users = "Labs started with sudo are visible only with sudo, and vice versa";
+  return labError("LAB_UNKNOWN", `lab ${name} does not exist; ${remedy}. ${users}`, { lab: name });
 }
 
 export const labNameDefault = "weave";
@@ -180,7 +183,7 @@ export function hostsOf(lab: Lab): readonly LabHost[] {
 export function hostNamed(lab: Lab, name: string): LabHost {
   const host = hostsOf(lab).find((candidate) => candidate.name === name);
   if (host !== undefined) return host;
-  throw labError("LAB_MEMBER_UNKNOWN", `lab ${lab.name} has no host ${name}: its hosts are h1 to h${lab.hosts}`, {
+  throw labError("LAB_MEMBER_UNKNOWN", `lab ${lab.name} has no host named ${name}; its hosts are h1 to h${lab.hosts}`, {
     lab: lab.name,
     name,
   });
@@ -192,10 +195,14 @@ export function containerNamed(lab: Lab, name: string): { readonly host: LabHost
     const container = host.containers.find((candidate) => candidate.name === name);
     if (container !== undefined) return { host, container };
   }
-  throw labError("LAB_MEMBER_UNKNOWN", `lab ${lab.name} has no ${name}; weave lab ls shows its hosts and containers`, {
-    lab: lab.name,
-    name,
-  });
+  throw labError(
+    "LAB_MEMBER_UNKNOWN",
+    `lab ${lab.name} has no host or container named ${name}; run weave lab ls to list them`,
+    {
+      lab: lab.name,
+      name,
+    },
+  );
 }
 
 export function switchNetns(lab: Pick<Lab, "name">): string {

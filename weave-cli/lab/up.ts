@@ -34,7 +34,7 @@ const reminderEveryMs = 30_000;
 export async function labUp(options: LabUpOptions): Promise<LabView> {
   const { onProgress = () => {}, timeoutMs = 60_000 + 5_000 * options.hosts, signal, ...request } = options;
   signal?.throwIfAborted();
-  onProgress(`making ${request.hosts} hosts (${request.topology})`);
+  onProgress(`creating ${request.hosts} hosts (${request.topology} topology)`);
   const lab = await buildLab(request);
   try {
     signal?.throwIfAborted();

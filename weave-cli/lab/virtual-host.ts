@@ -116,7 +116,7 @@ export async function entryTo(lab: Lab, host: LabHost, netns: string = host.netn
   }
   throw labError(
     "LAB_HOST_DOWN",
-    `${host.name} is down; weave lab start${nameFlag(lab.name)} ${host.name} brings it up`,
+    `${host.name} is down; to start it, run weave lab start${nameFlag(lab.name)} ${host.name}`,
     {
       lab: lab.name,
       host: host.name,
@@ -142,9 +142,13 @@ async function startHolder(host: LabHost): Promise<ProcessRecord> {
   const deadline = performance.now() + 5_000;
   while ((await commandLineOf(pid))[0] !== "sleep") {
     if (performance.now() > deadline || (await recordOf(pid)) === undefined) {
-      throw labError("LAB_NOT_READY", `cannot make the namespaces of ${host.name}; is unshare allowed here?`, {
-        what: host.name,
-      });
+      throw labError(
+        "LAB_NOT_READY",
+        `cannot create the namespaces for ${host.name}; check that unshare is allowed on this machine`,
+        {
+          what: host.name,
+        },
+      );
     }
     await sleep(2);
   }

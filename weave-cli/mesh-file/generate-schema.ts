@@ -12,7 +12,7 @@ import { MeshFile } from "./schema.ts";
  */
 export function jsonSchemaText(): string {
   const schema = toJsonSchema(MeshFile, { typeMode: "input", ignoreActions: ["check"] });
-  return `${JSON.stringify({ title: "A mesh file of weave", ...schema }, null, 2)}\n`;
+  return `${JSON.stringify({ title: "Weave mesh file", ...schema }, null, 2)}\n`;
 }
 
 if (process.argv[1] === import.meta.filename)

@@ -74,5 +74,5 @@ test.each([
   [["apply", "-"], "weave apply -f -"],
   [["apply", "--dry-run"], "weave apply -f PATH --dry-run"],
 ])("%j fails with the right command line", (words, line) => {
-  expect(() => pathsOf(...words)).toThrow(new RegExp(`Run: ${line}$`));
+  expect(() => pathsOf(...words)).toThrow(new RegExp(`run: ${line}$`));
 });

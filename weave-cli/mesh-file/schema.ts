@@ -44,8 +44,11 @@ function isRoutable(text: string): boolean {
   return network !== undefined && network.prefixLength > 0 && whyNotRoutable(network) === undefined;
 }
 
-const hostName = textThat(isHostName, "a host's name of 1 to 63 letters, digits and - _ .");
-const networkName = textThat(isNetworkName, "a network's name of up to 128 letters, digits and _ . -");
+const hostName = textThat(isHostName, "a host name of 1 to 63 letters, digits, hyphens, underscores and dots");
+const networkName = textThat(
+  isNetworkName,
+  "a network name of up to 128 letters, digits, hyphens, underscores and dots",
+);
 const dnsName = textThat((name) => normalizeDnsName(name) !== undefined, "a DNS name, such as printer or *.apps");
 const routable = "a network without host bits, /8 or smaller and not reserved, such as 192.168.5.0/24";
 const destination = textThat((given) => given === "default" || isRoutable(given), `default, or ${routable}`);
@@ -68,14 +71,14 @@ const Network = fields({
   subnet: v.optional(
     about(
       textThat((given) => parseCidr(given) !== undefined, "a subnet without host bits, such as 10.36.1.0/24"),
-      "A part of the mesh's range. Absent: a free part.",
+      "The network's subnet, within the mesh's address range. If omitted, a free subnet is chosen.",
     ),
   ),
-  ipv6: flag("Its containers get IPv6 addresses too. This cannot be turned off again."),
+  ipv6: flag("Also assign IPv6 addresses to the network's containers. Once enabled, this cannot be turned off."),
   egress: v.optional(
     about(
       list(allowlistEntry, entriesMax),
-      "The only destinations outside the network that its containers may reach, on all hosts. An empty list allows none.",
+      "The destinations outside the network that its containers may reach, on all hosts. An empty list denies all of them.",
     ),
   ),
 });
@@ -84,19 +87,19 @@ const Exposure = fields({
   from: v.optional(
     about(
       list(textThat(isOrigin, "an interface outside the mesh such as wg0, or a network without host bits"), originsMax),
-      "Interfaces and networks whose machines may connect to containers through the host. Those behind an interface also use its routes.",
+      "Interfaces and subnets from which machines may connect to containers through this host. Machines behind an interface can also use the host's routes.",
     ),
     [],
   ),
-  names: v.optional(about(list(dnsName), "DNS names of the address, beside the host's name."), []),
+  names: v.optional(about(list(dnsName), "DNS names for the exposed address, in addition to the host's name."), []),
 });
 
 const Route = fields({
-  twoWay: flag("Do not masquerade, and let the network connect to containers."),
+  twoWay: flag("Disable masquerading and let machines in the subnet connect to containers."),
   names: mapOf(
     dnsName,
     addresses((given) => parseIpv4(given) !== undefined, "an IPv4 address"),
-    "DNS names of machines in the network, each with its address.",
+    "DNS names for machines in the subnet, each mapped to its address.",
   ),
 });
 
@@ -111,60 +114,64 @@ const Port = fields({
           readPorts(String(dataset.value)) ?? addIssue({ message: portsWanted }) ?? NEVER,
       ),
     ),
-    "Such as 25, 8080:80 (the host's port first), 53/udp or 27015-27020/udp.",
+    "The port or port range, such as 25, 8080:80 (host port first), 53/udp or 27015-27020/udp.",
   ),
   container: about(
     textThat((name) => /^\w[\w.-]*$/.test(name) && parseIpv4(name) === undefined, "the name of one container"),
     "The container's name.",
   ),
-  host: v.optional(about(hostName, "The container's host, with which the port stays.")),
-  mayMove: flag("In place of host: the port follows the container's name to any member."),
+  host: v.optional(about(hostName, "The host that runs the container. The port forwards only to that host.")),
+  mayMove: flag("Forward to a container with this name on any member. Use this instead of `host`."),
   network: v.optional(about(networkName, "The container's network."), defaultNetworkName),
-  masquerade: flag("The container sees the publishing host in place of the client."),
+  masquerade: flag("Replace client addresses with the address of the publishing host."),
 });
 
 const Discovery = fields({
   approve: v.optional(
     about(
       list(hostName, approvalsMax),
-      "The other hosts whose containers are listed. Their labels configure the proxy that reads the socket.",
+      "Other hosts whose containers are listed. Their labels configure the proxy that reads the socket.",
     ),
     [],
   ),
 });
 
-const keyWanted = "a key of 64 hexadecimal digits, as weave diff prints it";
+const keyWanted = "a key of 64 hexadecimal digits, as printed by weave diff";
 export type Host = v.InferOutput<typeof Host>;
 const Host = fields({
   key: v.optional(
     about(
       v.pipe(v.string(keyWanted), v.regex(/^[0-9a-f]{64}$/, keyWanted)),
-      "The host's public key. Without it the host gets its grants only after weave apply --trust HOST.",
+      "The host's public key. If omitted, the host is not granted access until you run weave apply --trust HOST.",
     ),
   ),
   confinement: v.optional(
     about(
       v.union([v.literal("none"), list(networkName)], "a list of networks, or none"),
-      "The only networks that the host may use. `none` ends a confinement. Absent: no change, also with --prune.",
+      "The networks that the host is confined to, or `none` to unconfine it. If omitted, the confinement is unchanged, even with --prune.",
     ),
   ),
   expose: mapOf(networkName, Exposure, "The networks from which the host accepts connections, such as weave."),
-  routes: mapOf(destination, Route, "The networks to which the host is a gateway, or default."),
-  usesRoutes: v.optional(about(list(destination), "The addresses behind routes that a confined host may use."), []),
+  routes: mapOf(
+    destination,
+    Route,
+    "The subnets for which the host is a gateway. Use `default` for all public addresses.",
+  ),
+  usesRoutes: v.optional(about(list(destination), "The routed subnets that a confined host is allowed to reach."), []),
   acceptsRoutes: v.optional(
     about(
       list(textThat(isRoutable, routable)),
-      "The host's programs use the routes within these networks, also public ones.",
+      "Subnets whose routes the host accepts for its own programs, including routes to public addresses.",
     ),
     [],
   ),
   names: mapOf(
     dnsName,
     addresses((given) => parseIp(given) !== undefined, "an IP address"),
-    "DNS names that belong to the host, with addresses outside the mesh. An empty list reserves the name for its containers.",
+    "DNS names that belong to the host, mapped to addresses outside the mesh. An empty list reserves the name for the host's containers.",
   ),
   publish: v.optional(about(list(Port), "The ports that the host forwards to containers."), []),
-  discovery: mapOf(networkName, Discovery, "The networks whose containers the host serves through Docker's API."),
+  discovery: mapOf(networkName, Discovery, "The networks whose containers the host serves through the Docker API."),
 });
 
 /** The version of the format that this release reads and writes. */
@@ -172,9 +179,9 @@ export const meshFileVersion = 1;
 
 export type MeshFile = v.InferOutput<typeof MeshFile>;
 export const MeshFile = fields({
-  version: about(v.literal(meshFileVersion, `the number ${meshFileVersion}`), "The version of the file's format."),
-  networks: mapOf(networkName, Network, "The separate networks. The network weave always exists."),
-  hosts: mapOf(hostName, Host, "The settings of each host, by its name."),
+  version: about(v.literal(meshFileVersion, `the number ${meshFileVersion}`), "The version of the file format."),
+  networks: mapOf(networkName, Network, "The separate networks. The default network, `weave`, always exists."),
+  hosts: mapOf(hostName, Host, "The settings for each host, keyed by host name."),
   policies: v.optional(
     about(
       v.array(v.unknown(), "a list"),

@@ -127,13 +127,13 @@ test("a process that has taken a dead one's number is not mistaken for it", asyn
 
 test("the demonstration shows a direct path, a relayed one, a new name without the server, and leaves nothing", async () => {
   const { stdout } = await run(weave, ["lab", "--name", name], { timeoutMs: 120_000 });
-  expect(stdout).toMatch(/bytes from.*\nh3 +\S+ +direct .*is cut.*bytes from.*\nh3 +\S+ +relayed via h1 /s);
-  expect(stdout).toMatch(/h1 loses its power.*ping web\n\d+ bytes from/s);
+  expect(stdout).toMatch(/bytes from.*\nh3 +\S+ +direct .*is now cut.*bytes from.*\nh3 +\S+ +relayed via h1 /s);
+  expect(stdout).toMatch(/h1 loses power.*ping web\n\d+ bytes from/s);
   expect(await labNames()).not.toContain(name);
 });
 
 test.each([
-  ["the demonstration", [], "making 3 hosts", "SIGINT", 130],
+  ["the demonstration", [], "creating 3 hosts", "SIGINT", 130],
   ["the demonstration", [], "starting routers", "SIGTERM", 143],
   ["the demonstration", [], "lab wt", "SIGINT", 130],
   ["lab up", ["up"], "waiting for connections", "SIGINT", 130],
