@@ -73,7 +73,7 @@ export class WeaveClient {
     const { method, path } = call;
     throw apiError(
       "API_ANSWER_INVALID",
-      `the router answered ${method} ${path} with status ${answer.status} and no reason. Check that command and router have the same version: weave version`,
+      `the router responded to ${method} ${path} with status ${answer.status} and no error message. Run weave version to check that the CLI and the router are the same version`,
       { method, path, status: answer.status },
     );
   }
@@ -104,7 +104,8 @@ export async function watchEvents(take: (event: EventView) => void): Promise<voi
   );
   if (response.statusCode !== 200) {
     response.resume();
-    const text = "the router sends no events. Check that command and router have the same version: weave version";
+    const text =
+      "the router is not sending events. Run weave version to check that the CLI and the router are the same version";
     throw apiError("API_ANSWER_INVALID", text);
   }
   const lines = process.getBuiltinModule("node:readline").createInterface({ input: response });
@@ -129,7 +130,7 @@ async function exchange(socket: string, call: Call): Promise<{ readonly status: 
     return { status: response.statusCode ?? 0, text: await wholeText(response, answerBytesMax) };
   } catch (error) {
     if (!signal.aborted) throw unreachableError(socket, error as Error);
-    const text = `the router did not answer ${method} ${path} within ${timeoutMs / 1000} s`;
+    const text = `the router did not respond to ${method} ${path} within ${timeoutMs / 1000} s`;
     throw apiError("API_TIMEOUT", text, { method, path, timeoutMs });
   }
 }

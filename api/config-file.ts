@@ -29,7 +29,11 @@ export function parseConfigFile(text: string, path: string): ConfigFile {
       throw invalidSetting(source, `${JSON.stringify(content)} is not of the form name = value`, path);
     const positive = name.replace(/^no-/, "");
     if (positive !== name && isSwitch(positive))
-      throw invalidSetting(source, `${name} is only a flag. Write ${positive} = false or ${positive} = true`, path);
+      throw invalidSetting(
+        source,
+        `${name} is only valid as a flag. In this file, write ${positive} = false or ${positive} = true`,
+        path,
+      );
     if (name === "peers") targets = value.split(/[\s,]+/).filter((word) => word !== "");
     else if (name !== "password" && !launchOptions.some((option) => option.name === name)) unknown.set(name, source);
     else {
@@ -49,7 +53,7 @@ function unknownOptionsError(sources: ReadonlyMap<string, string>, path: string)
   const names = [...sources.keys()];
   const [line = path] = sources.values();
   const [source, noun, them] = names.length === 1 ? [line, "option", "it"] : [path, "options", "them"];
-  const cause = `unknown ${noun} ${names.join(", ")}, perhaps from a newer release`;
+  const cause = `unknown ${noun} ${names.join(", ")}, possibly from a newer version`;
   return invalidSetting(source, `${cause}. To remove ${them}, run: weave unset ${names.join(" ")}`, path);
 }
 
@@ -69,7 +73,7 @@ export function splitLine(
 /** Returns the launch option with this name. @throws CONFIG_INVALID if there is none */
 export function optionNamed(name: string, source: string): { readonly value: string | undefined } {
   if (name === "password")
-    throw invalidSetting(source, "write the password into a file, and name that with password-file");
+    throw invalidSetting(source, "save the password in a file and set password-file to its path");
   const option = launchOptions.find((candidate) => candidate.name === name);
   if (option === undefined) throw invalidSetting(source, `unknown option ${name}; see weave launch --help-all`);
   return option;

@@ -257,14 +257,14 @@ export function unreachableError(socket: string, cause: Error): WeaveError {
   if (code === "EACCES" || code === "EPERM") {
     return apiError(
       "API_FORBIDDEN",
-      `permission denied: only root and the group weave can open ${socket}`,
+      `permission denied: only root and members of the weave group can open ${socket}`,
       { socket },
       cause,
     );
   }
   return apiError(
     "API_UNREACHABLE",
-    `no router answers on ${socket} (${code ?? cause.message}); weave launch starts one`,
+    `cannot connect to the router at ${socket} (${code ?? cause.message}); run weave launch to start it`,
     { socket },
     cause,
   );

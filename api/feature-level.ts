@@ -24,7 +24,7 @@ export interface PendingRecord {
 export const allowOutdated = v.optional(
   about(
     v.boolean(),
-    "Make the change even if members are below the feature level that it needs. Those hosts then block all traffic that it could affect.",
+    "Make the change even if some members are below the required feature level. Those hosts will block all traffic that the change could affect.",
   ),
   false,
 );
@@ -47,9 +47,9 @@ export function checkOutdated(needs: readonly PendingRecord[], hosts: Hosts, isA
     const names = level > firstLevel ? namesBelow(level, hosts) : [];
     if (names.length === 0) return [];
     const [, kind, namespace] = /^(policy|cluster-policy|namespace)\/([^/]+)/.exec(what) ?? [];
-    const where = kind === "policy" ? ` in the namespace ${namespace}` : "";
-    const traffic = kind ? `of ${names.length === 1 ? "its" : "their"} containers${where}` : "of that host";
-    return `${abridged(names, namesShown)} cannot read ${what}, and will block all traffic ${traffic} until upgraded`;
+    const where = kind === "policy" ? ` in namespace ${namespace}` : "";
+    const traffic = kind ? `for ${names.length === 1 ? "its" : "their"} containers${where}` : "for that host";
+    return `${abridged(names, namesShown)} cannot read ${what} and will block all traffic ${traffic} until upgraded`;
   });
 }
 
@@ -65,10 +65,10 @@ export function refuseOutdated(needs: readonly PendingRecord[], hosts: Hosts): v
   const names = namesBelow(level, hosts);
   if (names.length === 0) return;
   const what = needs.find((need) => need.level === level)?.what;
-  const [verb, them] = names.length === 1 ? ["runs", "that host"] : ["run", "those hosts"];
+  const [verb, them] = names.length === 1 ? ["is running", "that host"] : ["are running", "those hosts"];
   throw apiError(
     "HOSTS_OUTDATED",
-    `${what} needs feature level ${level}, but ${abridged(names, namesShown)} ${verb} an older release of weave. Nothing was changed. Upgrade ${them} first, or repeat the command with --allow-outdated: ${them} will then block all traffic that the change could affect, until the upgrade`,
+    `${what} requires feature level ${level}, but ${abridged(names, namesShown)} ${verb} an older version of weave. Nothing was changed. Upgrade ${them} first, or repeat the command with --allow-outdated, in which case ${them} will block all traffic that the change could affect until upgraded`,
     { hosts: names.join(" "), level },
   );
 }

@@ -42,12 +42,12 @@ export function ownNetworksText(own: Networks): string | undefined {
   const usable = usableNetworks(own);
   if (usable === undefined) return undefined;
   if (own.limit === null)
-    return `${listed(usable)}. This host has no limit of its own: an admin has confined it, and can give it all networks without asking you`;
+    return `${listed(usable)}. This host has no limit of its own: an admin confined it and can grant it all networks without your consent`;
   const limit = listed(own.limit.map(({ name }) => name));
-  const text = `${listed(usable)}. This host's limit is ${limit}, and only its root can raise it`;
+  const text = `${listed(usable)}. This host is limited to ${limit}, and only root on this host can extend the limit`;
   const waiting = unacceptedGrant(own);
   if (waiting === undefined) return text;
-  return `${text}. An admin has granted ${waiting.networks}, which this host uses only if you agree: ${waiting.command}`;
+  return `${text}. An admin has granted ${waiting.networks}, which this host will not use until you run ${waiting.command}`;
 }
 
 /**

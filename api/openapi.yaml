@@ -547,8 +547,8 @@ paths:
                   default: false
                 allowOutdated:
                   type: boolean
-                  description: Make the change even if members are below the feature level that it needs. Those hosts then block all
-                    traffic that it could affect.
+                  description: Make the change even if some members are below the required feature level. Those hosts will block all
+                    traffic that the change could affect.
                   default: false
                 seconds:
                   type: integer
@@ -773,8 +773,8 @@ paths:
                   description: "The only networks that the host may use from now on. Null: all."
                 allowOutdated:
                   type: boolean
-                  description: Make the change even if members are below the feature level that it needs. Those hosts then block all
-                    traffic that it could affect.
+                  description: Make the change even if some members are below the required feature level. Those hosts will block all
+                    traffic that the change could affect.
                   default: false
               required: [peer, networks]
       responses:
@@ -1991,23 +1991,24 @@ paths:
                                             no_receiver
                                           ]
                                         type: string
-                                        description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                          `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
+                                        description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+                                          `egress_label`: the sender's allowlist (weave.egress) does not allow it.
                                           `labels_unknown`: the container is cut off until its labels are known.
-                                          `spoofed`: a container used a source address or a role that it was not given.
-                                          `forged_source`: its source address cannot come from that interface or that
-                                          program. `isolated`: networks are separate. `not_exposed`: only weave expose
-                                          and routes connect the mesh with a host and its other networks. `no_gateway`:
-                                          no announced route allows it, or a published port or a service has no
-                                          container. `private_client`: a client of a published port has a private
-                                          address and needs --masquerade, or has no return route by its interface.
-                                          `local_only`: its protocol or address must stay on one host or link. `loop`:
-                                          it would circle, or carry a tunnel inside itself. `confined`: an admin has
-                                          confined a host to other networks or routes. `no_route`: the sender or its
-                                          host has no route to the destination. `no_return_route`: the client's packets
-                                          arrive, but the replies are lost. The server is not protected. `no_address`:
-                                          the sender has no address of the destination's IP family. `no_receiver`: no
-                                          container or host has the destination address."
+                                          `spoofed`: a container used a source address or a role that it was not
+                                          assigned. `forged_source`: its source address is not valid for that interface
+                                          or program. `isolated`: the source and destination are on separate networks.
+                                          `not_exposed`: traffic between the mesh and a host or its other networks
+                                          requires weave expose or a route. `no_gateway`: no announced route allows it,
+                                          or a published port or a service has no container. `private_client`: a client
+                                          of a published port has a private address and needs --masquerade, or has no
+                                          return route through the interface it arrived on. `local_only`: its protocol
+                                          or address must stay on one host or link. `loop`: it would loop, or send a
+                                          tunnel through itself. `confined`: an admin has confined a host to other
+                                          networks or routes. `no_route`: the sender or its host has no route to the
+                                          destination. `no_return_route`: the client's packets arrive, but the replies
+                                          are lost. The server is not protected. `no_address`: the sender has no address
+                                          of the destination's IP family. `no_receiver`: no container or host has the
+                                          destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -2044,22 +2045,23 @@ paths:
                                       no_receiver
                                     ]
                                   type: string
-                                  description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                    `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
+                                  description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+                                    `egress_label`: the sender's allowlist (weave.egress) does not allow it.
                                     `labels_unknown`: the container is cut off until its labels are known. `spoofed`: a
-                                    container used a source address or a role that it was not given. `forged_source`:
-                                    its source address cannot come from that interface or that program. `isolated`:
-                                    networks are separate. `not_exposed`: only weave expose and routes connect the mesh
-                                    with a host and its other networks. `no_gateway`: no announced route allows it, or a
-                                    published port or a service has no container. `private_client`: a client of a
-                                    published port has a private address and needs --masquerade, or has no return route
-                                    by its interface. `local_only`: its protocol or address must stay on one host or
-                                    link. `loop`: it would circle, or carry a tunnel inside itself. `confined`: an admin
-                                    has confined a host to other networks or routes. `no_route`: the sender or its host
-                                    has no route to the destination. `no_return_route`: the client's packets arrive, but
-                                    the replies are lost. The server is not protected. `no_address`: the sender has no
-                                    address of the destination's IP family. `no_receiver`: no container or host has the
-                                    destination address."
+                                    container used a source address or a role that it was not assigned. `forged_source`:
+                                    its source address is not valid for that interface or program. `isolated`: the
+                                    source and destination are on separate networks. `not_exposed`: traffic between the
+                                    mesh and a host or its other networks requires weave expose or a route.
+                                    `no_gateway`: no announced route allows it, or a published port or a service has no
+                                    container. `private_client`: a client of a published port has a private address and
+                                    needs --masquerade, or has no return route through the interface it arrived on.
+                                    `local_only`: its protocol or address must stay on one host or link. `loop`: it
+                                    would loop, or send a tunnel through itself. `confined`: an admin has confined a
+                                    host to other networks or routes. `no_route`: the sender or its host has no route to
+                                    the destination. `no_return_route`: the client's packets arrive, but the replies are
+                                    lost. The server is not protected. `no_address`: the sender has no address of the
+                                    destination's IP family. `no_receiver`: no container or host has the destination
+                                    address."
                                 host:
                                   type: object
                                   properties: {id: {type: string}, name: {type: string}}
@@ -2172,23 +2174,24 @@ paths:
                                             no_receiver
                                           ]
                                         type: string
-                                        description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                          `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
+                                        description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+                                          `egress_label`: the sender's allowlist (weave.egress) does not allow it.
                                           `labels_unknown`: the container is cut off until its labels are known.
-                                          `spoofed`: a container used a source address or a role that it was not given.
-                                          `forged_source`: its source address cannot come from that interface or that
-                                          program. `isolated`: networks are separate. `not_exposed`: only weave expose
-                                          and routes connect the mesh with a host and its other networks. `no_gateway`:
-                                          no announced route allows it, or a published port or a service has no
-                                          container. `private_client`: a client of a published port has a private
-                                          address and needs --masquerade, or has no return route by its interface.
-                                          `local_only`: its protocol or address must stay on one host or link. `loop`:
-                                          it would circle, or carry a tunnel inside itself. `confined`: an admin has
-                                          confined a host to other networks or routes. `no_route`: the sender or its
-                                          host has no route to the destination. `no_return_route`: the client's packets
-                                          arrive, but the replies are lost. The server is not protected. `no_address`:
-                                          the sender has no address of the destination's IP family. `no_receiver`: no
-                                          container or host has the destination address."
+                                          `spoofed`: a container used a source address or a role that it was not
+                                          assigned. `forged_source`: its source address is not valid for that interface
+                                          or program. `isolated`: the source and destination are on separate networks.
+                                          `not_exposed`: traffic between the mesh and a host or its other networks
+                                          requires weave expose or a route. `no_gateway`: no announced route allows it,
+                                          or a published port or a service has no container. `private_client`: a client
+                                          of a published port has a private address and needs --masquerade, or has no
+                                          return route through the interface it arrived on. `local_only`: its protocol
+                                          or address must stay on one host or link. `loop`: it would loop, or send a
+                                          tunnel through itself. `confined`: an admin has confined a host to other
+                                          networks or routes. `no_route`: the sender or its host has no route to the
+                                          destination. `no_return_route`: the client's packets arrive, but the replies
+                                          are lost. The server is not protected. `no_address`: the sender has no address
+                                          of the destination's IP family. `no_receiver`: no container or host has the
+                                          destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -2242,23 +2245,24 @@ paths:
                                           no_receiver
                                         ]
                                       type: string
-                                      description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                        `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
+                                      description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+                                        `egress_label`: the sender's allowlist (weave.egress) does not allow it.
                                         `labels_unknown`: the container is cut off until its labels are known.
-                                        `spoofed`: a container used a source address or a role that it was not given.
-                                        `forged_source`: its source address cannot come from that interface or that
-                                        program. `isolated`: networks are separate. `not_exposed`: only weave expose and
-                                        routes connect the mesh with a host and its other networks. `no_gateway`: no
-                                        announced route allows it, or a published port or a service has no container.
-                                        `private_client`: a client of a published port has a private address and needs
-                                        --masquerade, or has no return route by its interface. `local_only`: its
-                                        protocol or address must stay on one host or link. `loop`: it would circle, or
-                                        carry a tunnel inside itself. `confined`: an admin has confined a host to other
-                                        networks or routes. `no_route`: the sender or its host has no route to the
-                                        destination. `no_return_route`: the client's packets arrive, but the replies are
-                                        lost. The server is not protected. `no_address`: the sender has no address of
-                                        the destination's IP family. `no_receiver`: no container or host has the
-                                        destination address."
+                                        `spoofed`: a container used a source address or a role that it was not assigned.
+                                        `forged_source`: its source address is not valid for that interface or program.
+                                        `isolated`: the source and destination are on separate networks. `not_exposed`:
+                                        traffic between the mesh and a host or its other networks requires weave expose
+                                        or a route. `no_gateway`: no announced route allows it, or a published port or a
+                                        service has no container. `private_client`: a client of a published port has a
+                                        private address and needs --masquerade, or has no return route through the
+                                        interface it arrived on. `local_only`: its protocol or address must stay on one
+                                        host or link. `loop`: it would loop, or send a tunnel through itself.
+                                        `confined`: an admin has confined a host to other networks or routes.
+                                        `no_route`: the sender or its host has no route to the destination.
+                                        `no_return_route`: the client's packets arrive, but the replies are lost. The
+                                        server is not protected. `no_address`: the sender has no address of the
+                                        destination's IP family. `no_receiver`: no container or host has the destination
+                                        address."
                                     host:
                                       type: object
                                       properties: {id: {type: string}, name: {type: string}}
@@ -2373,23 +2377,24 @@ paths:
                                             no_receiver
                                           ]
                                         type: string
-                                        description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                          `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
+                                        description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+                                          `egress_label`: the sender's allowlist (weave.egress) does not allow it.
                                           `labels_unknown`: the container is cut off until its labels are known.
-                                          `spoofed`: a container used a source address or a role that it was not given.
-                                          `forged_source`: its source address cannot come from that interface or that
-                                          program. `isolated`: networks are separate. `not_exposed`: only weave expose
-                                          and routes connect the mesh with a host and its other networks. `no_gateway`:
-                                          no announced route allows it, or a published port or a service has no
-                                          container. `private_client`: a client of a published port has a private
-                                          address and needs --masquerade, or has no return route by its interface.
-                                          `local_only`: its protocol or address must stay on one host or link. `loop`:
-                                          it would circle, or carry a tunnel inside itself. `confined`: an admin has
-                                          confined a host to other networks or routes. `no_route`: the sender or its
-                                          host has no route to the destination. `no_return_route`: the client's packets
-                                          arrive, but the replies are lost. The server is not protected. `no_address`:
-                                          the sender has no address of the destination's IP family. `no_receiver`: no
-                                          container or host has the destination address."
+                                          `spoofed`: a container used a source address or a role that it was not
+                                          assigned. `forged_source`: its source address is not valid for that interface
+                                          or program. `isolated`: the source and destination are on separate networks.
+                                          `not_exposed`: traffic between the mesh and a host or its other networks
+                                          requires weave expose or a route. `no_gateway`: no announced route allows it,
+                                          or a published port or a service has no container. `private_client`: a client
+                                          of a published port has a private address and needs --masquerade, or has no
+                                          return route through the interface it arrived on. `local_only`: its protocol
+                                          or address must stay on one host or link. `loop`: it would loop, or send a
+                                          tunnel through itself. `confined`: an admin has confined a host to other
+                                          networks or routes. `no_route`: the sender or its host has no route to the
+                                          destination. `no_return_route`: the client's packets arrive, but the replies
+                                          are lost. The server is not protected. `no_address`: the sender has no address
+                                          of the destination's IP family. `no_receiver`: no container or host has the
+                                          destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -2515,23 +2520,24 @@ paths:
                                               no_receiver
                                             ]
                                           type: string
-                                          description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                            `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
+                                          description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+                                            `egress_label`: the sender's allowlist (weave.egress) does not allow it.
                                             `labels_unknown`: the container is cut off until its labels are known.
                                             `spoofed`: a container used a source address or a role that it was not
-                                            given. `forged_source`: its source address cannot come from that interface
-                                            or that program. `isolated`: networks are separate. `not_exposed`: only
-                                            weave expose and routes connect the mesh with a host and its other networks.
-                                            `no_gateway`: no announced route allows it, or a published port or a service
-                                            has no container. `private_client`: a client of a published port has a
-                                            private address and needs --masquerade, or has no return route by its
-                                            interface. `local_only`: its protocol or address must stay on one host or
-                                            link. `loop`: it would circle, or carry a tunnel inside itself. `confined`:
-                                            an admin has confined a host to other networks or routes. `no_route`: the
-                                            sender or its host has no route to the destination. `no_return_route`: the
-                                            client's packets arrive, but the replies are lost. The server is not
-                                            protected. `no_address`: the sender has no address of the destination's IP
-                                            family. `no_receiver`: no container or host has the destination address."
+                                            assigned. `forged_source`: its source address is not valid for that
+                                            interface or program. `isolated`: the source and destination are on separate
+                                            networks. `not_exposed`: traffic between the mesh and a host or its other
+                                            networks requires weave expose or a route. `no_gateway`: no announced route
+                                            allows it, or a published port or a service has no container.
+                                            `private_client`: a client of a published port has a private address and
+                                            needs --masquerade, or has no return route through the interface it arrived
+                                            on. `local_only`: its protocol or address must stay on one host or link.
+                                            `loop`: it would loop, or send a tunnel through itself. `confined`: an admin
+                                            has confined a host to other networks or routes. `no_route`: the sender or
+                                            its host has no route to the destination. `no_return_route`: the client's
+                                            packets arrive, but the replies are lost. The server is not protected.
+                                            `no_address`: the sender has no address of the destination's IP family.
+                                            `no_receiver`: no container or host has the destination address."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
@@ -2568,23 +2574,23 @@ paths:
                                         no_receiver
                                       ]
                                     type: string
-                                    description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                      `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
+                                    description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+                                      `egress_label`: the sender's allowlist (weave.egress) does not allow it.
                                       `labels_unknown`: the container is cut off until its labels are known. `spoofed`:
-                                      a container used a source address or a role that it was not given.
-                                      `forged_source`: its source address cannot come from that interface or that
-                                      program. `isolated`: networks are separate. `not_exposed`: only weave expose and
-                                      routes connect the mesh with a host and its other networks. `no_gateway`: no
-                                      announced route allows it, or a published port or a service has no container.
-                                      `private_client`: a client of a published port has a private address and needs
-                                      --masquerade, or has no return route by its interface. `local_only`: its protocol
-                                      or address must stay on one host or link. `loop`: it would circle, or carry a
-                                      tunnel inside itself. `confined`: an admin has confined a host to other networks
-                                      or routes. `no_route`: the sender or its host has no route to the destination.
-                                      `no_return_route`: the client's packets arrive, but the replies are lost. The
-                                      server is not protected. `no_address`: the sender has no address of the
-                                      destination's IP family. `no_receiver`: no container or host has the destination
-                                      address."
+                                      a container used a source address or a role that it was not assigned.
+                                      `forged_source`: its source address is not valid for that interface or program.
+                                      `isolated`: the source and destination are on separate networks. `not_exposed`:
+                                      traffic between the mesh and a host or its other networks requires weave expose or
+                                      a route. `no_gateway`: no announced route allows it, or a published port or a
+                                      service has no container. `private_client`: a client of a published port has a
+                                      private address and needs --masquerade, or has no return route through the
+                                      interface it arrived on. `local_only`: its protocol or address must stay on one
+                                      host or link. `loop`: it would loop, or send a tunnel through itself. `confined`:
+                                      an admin has confined a host to other networks or routes. `no_route`: the sender
+                                      or its host has no route to the destination. `no_return_route`: the client's
+                                      packets arrive, but the replies are lost. The server is not protected.
+                                      `no_address`: the sender has no address of the destination's IP family.
+                                      `no_receiver`: no container or host has the destination address."
                                   host:
                                     type: object
                                     properties: {id: {type: string}, name: {type: string}}
@@ -2697,23 +2703,24 @@ paths:
                                               no_receiver
                                             ]
                                           type: string
-                                          description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                            `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
+                                          description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+                                            `egress_label`: the sender's allowlist (weave.egress) does not allow it.
                                             `labels_unknown`: the container is cut off until its labels are known.
                                             `spoofed`: a container used a source address or a role that it was not
-                                            given. `forged_source`: its source address cannot come from that interface
-                                            or that program. `isolated`: networks are separate. `not_exposed`: only
-                                            weave expose and routes connect the mesh with a host and its other networks.
-                                            `no_gateway`: no announced route allows it, or a published port or a service
-                                            has no container. `private_client`: a client of a published port has a
-                                            private address and needs --masquerade, or has no return route by its
-                                            interface. `local_only`: its protocol or address must stay on one host or
-                                            link. `loop`: it would circle, or carry a tunnel inside itself. `confined`:
-                                            an admin has confined a host to other networks or routes. `no_route`: the
-                                            sender or its host has no route to the destination. `no_return_route`: the
-                                            client's packets arrive, but the replies are lost. The server is not
-                                            protected. `no_address`: the sender has no address of the destination's IP
-                                            family. `no_receiver`: no container or host has the destination address."
+                                            assigned. `forged_source`: its source address is not valid for that
+                                            interface or program. `isolated`: the source and destination are on separate
+                                            networks. `not_exposed`: traffic between the mesh and a host or its other
+                                            networks requires weave expose or a route. `no_gateway`: no announced route
+                                            allows it, or a published port or a service has no container.
+                                            `private_client`: a client of a published port has a private address and
+                                            needs --masquerade, or has no return route through the interface it arrived
+                                            on. `local_only`: its protocol or address must stay on one host or link.
+                                            `loop`: it would loop, or send a tunnel through itself. `confined`: an admin
+                                            has confined a host to other networks or routes. `no_route`: the sender or
+                                            its host has no route to the destination. `no_return_route`: the client's
+                                            packets arrive, but the replies are lost. The server is not protected.
+                                            `no_address`: the sender has no address of the destination's IP family.
+                                            `no_receiver`: no container or host has the destination address."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
@@ -2767,23 +2774,24 @@ paths:
                                             no_receiver
                                           ]
                                         type: string
-                                        description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                          `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
+                                        description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+                                          `egress_label`: the sender's allowlist (weave.egress) does not allow it.
                                           `labels_unknown`: the container is cut off until its labels are known.
-                                          `spoofed`: a container used a source address or a role that it was not given.
-                                          `forged_source`: its source address cannot come from that interface or that
-                                          program. `isolated`: networks are separate. `not_exposed`: only weave expose
-                                          and routes connect the mesh with a host and its other networks. `no_gateway`:
-                                          no announced route allows it, or a published port or a service has no
-                                          container. `private_client`: a client of a published port has a private
-                                          address and needs --masquerade, or has no return route by its interface.
-                                          `local_only`: its protocol or address must stay on one host or link. `loop`:
-                                          it would circle, or carry a tunnel inside itself. `confined`: an admin has
-                                          confined a host to other networks or routes. `no_route`: the sender or its
-                                          host has no route to the destination. `no_return_route`: the client's packets
-                                          arrive, but the replies are lost. The server is not protected. `no_address`:
-                                          the sender has no address of the destination's IP family. `no_receiver`: no
-                                          container or host has the destination address."
+                                          `spoofed`: a container used a source address or a role that it was not
+                                          assigned. `forged_source`: its source address is not valid for that interface
+                                          or program. `isolated`: the source and destination are on separate networks.
+                                          `not_exposed`: traffic between the mesh and a host or its other networks
+                                          requires weave expose or a route. `no_gateway`: no announced route allows it,
+                                          or a published port or a service has no container. `private_client`: a client
+                                          of a published port has a private address and needs --masquerade, or has no
+                                          return route through the interface it arrived on. `local_only`: its protocol
+                                          or address must stay on one host or link. `loop`: it would loop, or send a
+                                          tunnel through itself. `confined`: an admin has confined a host to other
+                                          networks or routes. `no_route`: the sender or its host has no route to the
+                                          destination. `no_return_route`: the client's packets arrive, but the replies
+                                          are lost. The server is not protected. `no_address`: the sender has no address
+                                          of the destination's IP family. `no_receiver`: no container or host has the
+                                          destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -2898,23 +2906,24 @@ paths:
                                               no_receiver
                                             ]
                                           type: string
-                                          description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                            `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
+                                          description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+                                            `egress_label`: the sender's allowlist (weave.egress) does not allow it.
                                             `labels_unknown`: the container is cut off until its labels are known.
                                             `spoofed`: a container used a source address or a role that it was not
-                                            given. `forged_source`: its source address cannot come from that interface
-                                            or that program. `isolated`: networks are separate. `not_exposed`: only
-                                            weave expose and routes connect the mesh with a host and its other networks.
-                                            `no_gateway`: no announced route allows it, or a published port or a service
-                                            has no container. `private_client`: a client of a published port has a
-                                            private address and needs --masquerade, or has no return route by its
-                                            interface. `local_only`: its protocol or address must stay on one host or
-                                            link. `loop`: it would circle, or carry a tunnel inside itself. `confined`:
-                                            an admin has confined a host to other networks or routes. `no_route`: the
-                                            sender or its host has no route to the destination. `no_return_route`: the
-                                            client's packets arrive, but the replies are lost. The server is not
-                                            protected. `no_address`: the sender has no address of the destination's IP
-                                            family. `no_receiver`: no container or host has the destination address."
+                                            assigned. `forged_source`: its source address is not valid for that
+                                            interface or program. `isolated`: the source and destination are on separate
+                                            networks. `not_exposed`: traffic between the mesh and a host or its other
+                                            networks requires weave expose or a route. `no_gateway`: no announced route
+                                            allows it, or a published port or a service has no container.
+                                            `private_client`: a client of a published port has a private address and
+                                            needs --masquerade, or has no return route through the interface it arrived
+                                            on. `local_only`: its protocol or address must stay on one host or link.
+                                            `loop`: it would loop, or send a tunnel through itself. `confined`: an admin
+                                            has confined a host to other networks or routes. `no_route`: the sender or
+                                            its host has no route to the destination. `no_return_route`: the client's
+                                            packets arrive, but the replies are lost. The server is not protected.
+                                            `no_address`: the sender has no address of the destination's IP family.
+                                            `no_receiver`: no container or host has the destination address."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
@@ -3109,23 +3118,24 @@ paths:
                                             no_receiver
                                           ]
                                         type: string
-                                        description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                          `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
+                                        description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+                                          `egress_label`: the sender's allowlist (weave.egress) does not allow it.
                                           `labels_unknown`: the container is cut off until its labels are known.
-                                          `spoofed`: a container used a source address or a role that it was not given.
-                                          `forged_source`: its source address cannot come from that interface or that
-                                          program. `isolated`: networks are separate. `not_exposed`: only weave expose
-                                          and routes connect the mesh with a host and its other networks. `no_gateway`:
-                                          no announced route allows it, or a published port or a service has no
-                                          container. `private_client`: a client of a published port has a private
-                                          address and needs --masquerade, or has no return route by its interface.
-                                          `local_only`: its protocol or address must stay on one host or link. `loop`:
-                                          it would circle, or carry a tunnel inside itself. `confined`: an admin has
-                                          confined a host to other networks or routes. `no_route`: the sender or its
-                                          host has no route to the destination. `no_return_route`: the client's packets
-                                          arrive, but the replies are lost. The server is not protected. `no_address`:
-                                          the sender has no address of the destination's IP family. `no_receiver`: no
-                                          container or host has the destination address."
+                                          `spoofed`: a container used a source address or a role that it was not
+                                          assigned. `forged_source`: its source address is not valid for that interface
+                                          or program. `isolated`: the source and destination are on separate networks.
+                                          `not_exposed`: traffic between the mesh and a host or its other networks
+                                          requires weave expose or a route. `no_gateway`: no announced route allows it,
+                                          or a published port or a service has no container. `private_client`: a client
+                                          of a published port has a private address and needs --masquerade, or has no
+                                          return route through the interface it arrived on. `local_only`: its protocol
+                                          or address must stay on one host or link. `loop`: it would loop, or send a
+                                          tunnel through itself. `confined`: an admin has confined a host to other
+                                          networks or routes. `no_route`: the sender or its host has no route to the
+                                          destination. `no_return_route`: the client's packets arrive, but the replies
+                                          are lost. The server is not protected. `no_address`: the sender has no address
+                                          of the destination's IP family. `no_receiver`: no container or host has the
+                                          destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -3162,22 +3172,23 @@ paths:
                                       no_receiver
                                     ]
                                   type: string
-                                  description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                    `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
+                                  description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+                                    `egress_label`: the sender's allowlist (weave.egress) does not allow it.
                                     `labels_unknown`: the container is cut off until its labels are known. `spoofed`: a
-                                    container used a source address or a role that it was not given. `forged_source`:
-                                    its source address cannot come from that interface or that program. `isolated`:
-                                    networks are separate. `not_exposed`: only weave expose and routes connect the mesh
-                                    with a host and its other networks. `no_gateway`: no announced route allows it, or a
-                                    published port or a service has no container. `private_client`: a client of a
-                                    published port has a private address and needs --masquerade, or has no return route
-                                    by its interface. `local_only`: its protocol or address must stay on one host or
-                                    link. `loop`: it would circle, or carry a tunnel inside itself. `confined`: an admin
-                                    has confined a host to other networks or routes. `no_route`: the sender or its host
-                                    has no route to the destination. `no_return_route`: the client's packets arrive, but
-                                    the replies are lost. The server is not protected. `no_address`: the sender has no
-                                    address of the destination's IP family. `no_receiver`: no container or host has the
-                                    destination address."
+                                    container used a source address or a role that it was not assigned. `forged_source`:
+                                    its source address is not valid for that interface or program. `isolated`: the
+                                    source and destination are on separate networks. `not_exposed`: traffic between the
+                                    mesh and a host or its other networks requires weave expose or a route.
+                                    `no_gateway`: no announced route allows it, or a published port or a service has no
+                                    container. `private_client`: a client of a published port has a private address and
+                                    needs --masquerade, or has no return route through the interface it arrived on.
+                                    `local_only`: its protocol or address must stay on one host or link. `loop`: it
+                                    would loop, or send a tunnel through itself. `confined`: an admin has confined a
+                                    host to other networks or routes. `no_route`: the sender or its host has no route to
+                                    the destination. `no_return_route`: the client's packets arrive, but the replies are
+                                    lost. The server is not protected. `no_address`: the sender has no address of the
+                                    destination's IP family. `no_receiver`: no container or host has the destination
+                                    address."
                                 host:
                                   type: object
                                   properties: {id: {type: string}, name: {type: string}}
@@ -3290,23 +3301,24 @@ paths:
                                             no_receiver
                                           ]
                                         type: string
-                                        description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                          `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
+                                        description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+                                          `egress_label`: the sender's allowlist (weave.egress) does not allow it.
                                           `labels_unknown`: the container is cut off until its labels are known.
-                                          `spoofed`: a container used a source address or a role that it was not given.
-                                          `forged_source`: its source address cannot come from that interface or that
-                                          program. `isolated`: networks are separate. `not_exposed`: only weave expose
-                                          and routes connect the mesh with a host and its other networks. `no_gateway`:
-                                          no announced route allows it, or a published port or a service has no
-                                          container. `private_client`: a client of a published port has a private
-                                          address and needs --masquerade, or has no return route by its interface.
-                                          `local_only`: its protocol or address must stay on one host or link. `loop`:
-                                          it would circle, or carry a tunnel inside itself. `confined`: an admin has
-                                          confined a host to other networks or routes. `no_route`: the sender or its
-                                          host has no route to the destination. `no_return_route`: the client's packets
-                                          arrive, but the replies are lost. The server is not protected. `no_address`:
-                                          the sender has no address of the destination's IP family. `no_receiver`: no
-                                          container or host has the destination address."
+                                          `spoofed`: a container used a source address or a role that it was not
+                                          assigned. `forged_source`: its source address is not valid for that interface
+                                          or program. `isolated`: the source and destination are on separate networks.
+                                          `not_exposed`: traffic between the mesh and a host or its other networks
+                                          requires weave expose or a route. `no_gateway`: no announced route allows it,
+                                          or a published port or a service has no container. `private_client`: a client
+                                          of a published port has a private address and needs --masquerade, or has no
+                                          return route through the interface it arrived on. `local_only`: its protocol
+                                          or address must stay on one host or link. `loop`: it would loop, or send a
+                                          tunnel through itself. `confined`: an admin has confined a host to other
+                                          networks or routes. `no_route`: the sender or its host has no route to the
+                                          destination. `no_return_route`: the client's packets arrive, but the replies
+                                          are lost. The server is not protected. `no_address`: the sender has no address
+                                          of the destination's IP family. `no_receiver`: no container or host has the
+                                          destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -3360,23 +3372,24 @@ paths:
                                           no_receiver
                                         ]
                                       type: string
-                                      description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                        `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
+                                      description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+                                        `egress_label`: the sender's allowlist (weave.egress) does not allow it.
                                         `labels_unknown`: the container is cut off until its labels are known.
-                                        `spoofed`: a container used a source address or a role that it was not given.
-                                        `forged_source`: its source address cannot come from that interface or that
-                                        program. `isolated`: networks are separate. `not_exposed`: only weave expose and
-                                        routes connect the mesh with a host and its other networks. `no_gateway`: no
-                                        announced route allows it, or a published port or a service has no container.
-                                        `private_client`: a client of a published port has a private address and needs
-                                        --masquerade, or has no return route by its interface. `local_only`: its
-                                        protocol or address must stay on one host or link. `loop`: it would circle, or
-                                        carry a tunnel inside itself. `confined`: an admin has confined a host to other
-                                        networks or routes. `no_route`: the sender or its host has no route to the
-                                        destination. `no_return_route`: the client's packets arrive, but the replies are
-                                        lost. The server is not protected. `no_address`: the sender has no address of
-                                        the destination's IP family. `no_receiver`: no container or host has the
-                                        destination address."
+                                        `spoofed`: a container used a source address or a role that it was not assigned.
+                                        `forged_source`: its source address is not valid for that interface or program.
+                                        `isolated`: the source and destination are on separate networks. `not_exposed`:
+                                        traffic between the mesh and a host or its other networks requires weave expose
+                                        or a route. `no_gateway`: no announced route allows it, or a published port or a
+                                        service has no container. `private_client`: a client of a published port has a
+                                        private address and needs --masquerade, or has no return route through the
+                                        interface it arrived on. `local_only`: its protocol or address must stay on one
+                                        host or link. `loop`: it would loop, or send a tunnel through itself.
+                                        `confined`: an admin has confined a host to other networks or routes.
+                                        `no_route`: the sender or its host has no route to the destination.
+                                        `no_return_route`: the client's packets arrive, but the replies are lost. The
+                                        server is not protected. `no_address`: the sender has no address of the
+                                        destination's IP family. `no_receiver`: no container or host has the destination
+                                        address."
                                     host:
                                       type: object
                                       properties: {id: {type: string}, name: {type: string}}
@@ -3491,23 +3504,24 @@ paths:
                                             no_receiver
                                           ]
                                         type: string
-                                        description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                          `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
+                                        description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+                                          `egress_label`: the sender's allowlist (weave.egress) does not allow it.
                                           `labels_unknown`: the container is cut off until its labels are known.
-                                          `spoofed`: a container used a source address or a role that it was not given.
-                                          `forged_source`: its source address cannot come from that interface or that
-                                          program. `isolated`: networks are separate. `not_exposed`: only weave expose
-                                          and routes connect the mesh with a host and its other networks. `no_gateway`:
-                                          no announced route allows it, or a published port or a service has no
-                                          container. `private_client`: a client of a published port has a private
-                                          address and needs --masquerade, or has no return route by its interface.
-                                          `local_only`: its protocol or address must stay on one host or link. `loop`:
-                                          it would circle, or carry a tunnel inside itself. `confined`: an admin has
-                                          confined a host to other networks or routes. `no_route`: the sender or its
-                                          host has no route to the destination. `no_return_route`: the client's packets
-                                          arrive, but the replies are lost. The server is not protected. `no_address`:
-                                          the sender has no address of the destination's IP family. `no_receiver`: no
-                                          container or host has the destination address."
+                                          `spoofed`: a container used a source address or a role that it was not
+                                          assigned. `forged_source`: its source address is not valid for that interface
+                                          or program. `isolated`: the source and destination are on separate networks.
+                                          `not_exposed`: traffic between the mesh and a host or its other networks
+                                          requires weave expose or a route. `no_gateway`: no announced route allows it,
+                                          or a published port or a service has no container. `private_client`: a client
+                                          of a published port has a private address and needs --masquerade, or has no
+                                          return route through the interface it arrived on. `local_only`: its protocol
+                                          or address must stay on one host or link. `loop`: it would loop, or send a
+                                          tunnel through itself. `confined`: an admin has confined a host to other
+                                          networks or routes. `no_route`: the sender or its host has no route to the
+                                          destination. `no_return_route`: the client's packets arrive, but the replies
+                                          are lost. The server is not protected. `no_address`: the sender has no address
+                                          of the destination's IP family. `no_receiver`: no container or host has the
+                                          destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -3633,23 +3647,24 @@ paths:
                                               no_receiver
                                             ]
                                           type: string
-                                          description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                            `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
+                                          description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+                                            `egress_label`: the sender's allowlist (weave.egress) does not allow it.
                                             `labels_unknown`: the container is cut off until its labels are known.
                                             `spoofed`: a container used a source address or a role that it was not
-                                            given. `forged_source`: its source address cannot come from that interface
-                                            or that program. `isolated`: networks are separate. `not_exposed`: only
-                                            weave expose and routes connect the mesh with a host and its other networks.
-                                            `no_gateway`: no announced route allows it, or a published port or a service
-                                            has no container. `private_client`: a client of a published port has a
-                                            private address and needs --masquerade, or has no return route by its
-                                            interface. `local_only`: its protocol or address must stay on one host or
-                                            link. `loop`: it would circle, or carry a tunnel inside itself. `confined`:
-                                            an admin has confined a host to other networks or routes. `no_route`: the
-                                            sender or its host has no route to the destination. `no_return_route`: the
-                                            client's packets arrive, but the replies are lost. The server is not
-                                            protected. `no_address`: the sender has no address of the destination's IP
-                                            family. `no_receiver`: no container or host has the destination address."
+                                            assigned. `forged_source`: its source address is not valid for that
+                                            interface or program. `isolated`: the source and destination are on separate
+                                            networks. `not_exposed`: traffic between the mesh and a host or its other
+                                            networks requires weave expose or a route. `no_gateway`: no announced route
+                                            allows it, or a published port or a service has no container.
+                                            `private_client`: a client of a published port has a private address and
+                                            needs --masquerade, or has no return route through the interface it arrived
+                                            on. `local_only`: its protocol or address must stay on one host or link.
+                                            `loop`: it would loop, or send a tunnel through itself. `confined`: an admin
+                                            has confined a host to other networks or routes. `no_route`: the sender or
+                                            its host has no route to the destination. `no_return_route`: the client's
+                                            packets arrive, but the replies are lost. The server is not protected.
+                                            `no_address`: the sender has no address of the destination's IP family.
+                                            `no_receiver`: no container or host has the destination address."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
@@ -3686,23 +3701,23 @@ paths:
                                         no_receiver
                                       ]
                                     type: string
-                                    description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                      `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
+                                    description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+                                      `egress_label`: the sender's allowlist (weave.egress) does not allow it.
                                       `labels_unknown`: the container is cut off until its labels are known. `spoofed`:
-                                      a container used a source address or a role that it was not given.
-                                      `forged_source`: its source address cannot come from that interface or that
-                                      program. `isolated`: networks are separate. `not_exposed`: only weave expose and
-                                      routes connect the mesh with a host and its other networks. `no_gateway`: no
-                                      announced route allows it, or a published port or a service has no container.
-                                      `private_client`: a client of a published port has a private address and needs
-                                      --masquerade, or has no return route by its interface. `local_only`: its protocol
-                                      or address must stay on one host or link. `loop`: it would circle, or carry a
-                                      tunnel inside itself. `confined`: an admin has confined a host to other networks
-                                      or routes. `no_route`: the sender or its host has no route to the destination.
-                                      `no_return_route`: the client's packets arrive, but the replies are lost. The
-                                      server is not protected. `no_address`: the sender has no address of the
-                                      destination's IP family. `no_receiver`: no container or host has the destination
-                                      address."
+                                      a container used a source address or a role that it was not assigned.
+                                      `forged_source`: its source address is not valid for that interface or program.
+                                      `isolated`: the source and destination are on separate networks. `not_exposed`:
+                                      traffic between the mesh and a host or its other networks requires weave expose or
+                                      a route. `no_gateway`: no announced route allows it, or a published port or a
+                                      service has no container. `private_client`: a client of a published port has a
+                                      private address and needs --masquerade, or has no return route through the
+                                      interface it arrived on. `local_only`: its protocol or address must stay on one
+                                      host or link. `loop`: it would loop, or send a tunnel through itself. `confined`:
+                                      an admin has confined a host to other networks or routes. `no_route`: the sender
+                                      or its host has no route to the destination. `no_return_route`: the client's
+                                      packets arrive, but the replies are lost. The server is not protected.
+                                      `no_address`: the sender has no address of the destination's IP family.
+                                      `no_receiver`: no container or host has the destination address."
                                   host:
                                     type: object
                                     properties: {id: {type: string}, name: {type: string}}
@@ -3815,23 +3830,24 @@ paths:
                                               no_receiver
                                             ]
                                           type: string
-                                          description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                            `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
+                                          description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+                                            `egress_label`: the sender's allowlist (weave.egress) does not allow it.
                                             `labels_unknown`: the container is cut off until its labels are known.
                                             `spoofed`: a container used a source address or a role that it was not
-                                            given. `forged_source`: its source address cannot come from that interface
-                                            or that program. `isolated`: networks are separate. `not_exposed`: only
-                                            weave expose and routes connect the mesh with a host and its other networks.
-                                            `no_gateway`: no announced route allows it, or a published port or a service
-                                            has no container. `private_client`: a client of a published port has a
-                                            private address and needs --masquerade, or has no return route by its
-                                            interface. `local_only`: its protocol or address must stay on one host or
-                                            link. `loop`: it would circle, or carry a tunnel inside itself. `confined`:
-                                            an admin has confined a host to other networks or routes. `no_route`: the
-                                            sender or its host has no route to the destination. `no_return_route`: the
-                                            client's packets arrive, but the replies are lost. The server is not
-                                            protected. `no_address`: the sender has no address of the destination's IP
-                                            family. `no_receiver`: no container or host has the destination address."
+                                            assigned. `forged_source`: its source address is not valid for that
+                                            interface or program. `isolated`: the source and destination are on separate
+                                            networks. `not_exposed`: traffic between the mesh and a host or its other
+                                            networks requires weave expose or a route. `no_gateway`: no announced route
+                                            allows it, or a published port or a service has no container.
+                                            `private_client`: a client of a published port has a private address and
+                                            needs --masquerade, or has no return route through the interface it arrived
+                                            on. `local_only`: its protocol or address must stay on one host or link.
+                                            `loop`: it would loop, or send a tunnel through itself. `confined`: an admin
+                                            has confined a host to other networks or routes. `no_route`: the sender or
+                                            its host has no route to the destination. `no_return_route`: the client's
+                                            packets arrive, but the replies are lost. The server is not protected.
+                                            `no_address`: the sender has no address of the destination's IP family.
+                                            `no_receiver`: no container or host has the destination address."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
@@ -3885,23 +3901,24 @@ paths:
                                             no_receiver
                                           ]
                                         type: string
-                                        description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                          `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
+                                        description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+                                          `egress_label`: the sender's allowlist (weave.egress) does not allow it.
                                           `labels_unknown`: the container is cut off until its labels are known.
-                                          `spoofed`: a container used a source address or a role that it was not given.
-                                          `forged_source`: its source address cannot come from that interface or that
-                                          program. `isolated`: networks are separate. `not_exposed`: only weave expose
-                                          and routes connect the mesh with a host and its other networks. `no_gateway`:
-                                          no announced route allows it, or a published port or a service has no
-                                          container. `private_client`: a client of a published port has a private
-                                          address and needs --masquerade, or has no return route by its interface.
-                                          `local_only`: its protocol or address must stay on one host or link. `loop`:
-                                          it would circle, or carry a tunnel inside itself. `confined`: an admin has
-                                          confined a host to other networks or routes. `no_route`: the sender or its
-                                          host has no route to the destination. `no_return_route`: the client's packets
-                                          arrive, but the replies are lost. The server is not protected. `no_address`:
-                                          the sender has no address of the destination's IP family. `no_receiver`: no
-                                          container or host has the destination address."
+                                          `spoofed`: a container used a source address or a role that it was not
+                                          assigned. `forged_source`: its source address is not valid for that interface
+                                          or program. `isolated`: the source and destination are on separate networks.
+                                          `not_exposed`: traffic between the mesh and a host or its other networks
+                                          requires weave expose or a route. `no_gateway`: no announced route allows it,
+                                          or a published port or a service has no container. `private_client`: a client
+                                          of a published port has a private address and needs --masquerade, or has no
+                                          return route through the interface it arrived on. `local_only`: its protocol
+                                          or address must stay on one host or link. `loop`: it would loop, or send a
+                                          tunnel through itself. `confined`: an admin has confined a host to other
+                                          networks or routes. `no_route`: the sender or its host has no route to the
+                                          destination. `no_return_route`: the client's packets arrive, but the replies
+                                          are lost. The server is not protected. `no_address`: the sender has no address
+                                          of the destination's IP family. `no_receiver`: no container or host has the
+                                          destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
@@ -4016,23 +4033,24 @@ paths:
                                               no_receiver
                                             ]
                                           type: string
-                                          description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                                            `egress_label`: an allowlist of the sender (weave.egress) does not allow it.
+                                          description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+                                            `egress_label`: the sender's allowlist (weave.egress) does not allow it.
                                             `labels_unknown`: the container is cut off until its labels are known.
                                             `spoofed`: a container used a source address or a role that it was not
-                                            given. `forged_source`: its source address cannot come from that interface
-                                            or that program. `isolated`: networks are separate. `not_exposed`: only
-                                            weave expose and routes connect the mesh with a host and its other networks.
-                                            `no_gateway`: no announced route allows it, or a published port or a service
-                                            has no container. `private_client`: a client of a published port has a
-                                            private address and needs --masquerade, or has no return route by its
-                                            interface. `local_only`: its protocol or address must stay on one host or
-                                            link. `loop`: it would circle, or carry a tunnel inside itself. `confined`:
-                                            an admin has confined a host to other networks or routes. `no_route`: the
-                                            sender or its host has no route to the destination. `no_return_route`: the
-                                            client's packets arrive, but the replies are lost. The server is not
-                                            protected. `no_address`: the sender has no address of the destination's IP
-                                            family. `no_receiver`: no container or host has the destination address."
+                                            assigned. `forged_source`: its source address is not valid for that
+                                            interface or program. `isolated`: the source and destination are on separate
+                                            networks. `not_exposed`: traffic between the mesh and a host or its other
+                                            networks requires weave expose or a route. `no_gateway`: no announced route
+                                            allows it, or a published port or a service has no container.
+                                            `private_client`: a client of a published port has a private address and
+                                            needs --masquerade, or has no return route through the interface it arrived
+                                            on. `local_only`: its protocol or address must stay on one host or link.
+                                            `loop`: it would loop, or send a tunnel through itself. `confined`: an admin
+                                            has confined a host to other networks or routes. `no_route`: the sender or
+                                            its host has no route to the destination. `no_return_route`: the client's
+                                            packets arrive, but the replies are lost. The server is not protected.
+                                            `no_address`: the sender has no address of the destination's IP family.
+                                            `no_receiver`: no container or host has the destination address."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
@@ -5663,8 +5681,8 @@ paths:
                   default: true
                 allowOutdated:
                   type: boolean
-                  description: Make the change even if members are below the feature level that it needs. Those hosts then block all
-                    traffic that it could affect.
+                  description: Make the change even if some members are below the required feature level. Those hosts will block all
+                    traffic that the change could affect.
                   default: false
               required: [manifests]
       responses:
@@ -7102,23 +7120,23 @@ components:
                     lan_port
                   ]
                 type: string
-                description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                  `egress_label`: an allowlist of the sender (weave.egress) does not allow it. `labels_unknown`: the
+                description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+                  `egress_label`: the sender's allowlist (weave.egress) does not allow it. `labels_unknown`: the
                   container is cut off until its labels are known. `spoofed`: a container used a source address or a
-                  role that it was not given. `forged_source`: its source address cannot come from that interface or
-                  that program. `isolated`: networks are separate. `not_exposed`: only weave expose and routes connect
-                  the mesh with a host and its other networks. `no_gateway`: no announced route allows it, or a
-                  published port or a service has no container. `private_client`: a client of a published port has a
-                  private address and needs --masquerade, or has no return route by its interface. `local_only`: its
-                  protocol or address must stay on one host or link. `loop`: it would circle, or carry a tunnel inside
-                  itself. `confined`: an admin has confined a host to other networks or routes. `no_route`: the sender
-                  or its host has no route to the destination. `no_return_route`: the client's packets arrive, but the
-                  replies are lost. The server is not protected. `no_address`: the sender has no address of the
-                  destination's IP family. `no_receiver`: no container or host has the destination address.
-                  `host_facts`: it depends on facts that a host has not reported. `enforcement`: a host should deny it,
-                  but is not known to enforce the rules. `cluster_policies`: it depends on a Kubernetes cluster whose
-                  policies or Services this host does not know. `lan_port`: one end may be a device behind a LAN port,
-                  which no record lists."
+                  role that it was not assigned. `forged_source`: its source address is not valid for that interface or
+                  program. `isolated`: the source and destination are on separate networks. `not_exposed`: traffic
+                  between the mesh and a host or its other networks requires weave expose or a route. `no_gateway`: no
+                  announced route allows it, or a published port or a service has no container. `private_client`: a
+                  client of a published port has a private address and needs --masquerade, or has no return route
+                  through the interface it arrived on. `local_only`: its protocol or address must stay on one host or
+                  link. `loop`: it would loop, or send a tunnel through itself. `confined`: an admin has confined a host
+                  to other networks or routes. `no_route`: the sender or its host has no route to the destination.
+                  `no_return_route`: the client's packets arrive, but the replies are lost. The server is not protected.
+                  `no_address`: the sender has no address of the destination's IP family. `no_receiver`: no container or
+                  host has the destination address. `host_facts`: it depends on facts that a host has not reported.
+                  `enforcement`: a host should deny it, but is not known to enforce the rules. `cluster_policies`: it
+                  depends on a Kubernetes cluster whose policies or Services this host does not know. `lan_port`: one
+                  end may be a device behind a LAN port, which no record lists."
               missing:
                 type: array
                 items: {$ref: "#/components/schemas/MissingEntryView"}
@@ -7269,22 +7287,22 @@ components:
               lan_port
             ]
           type: string
-          description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-            `egress_label`: an allowlist of the sender (weave.egress) does not allow it. `labels_unknown`: the container
-            is cut off until its labels are known. `spoofed`: a container used a source address or a role that it was
-            not given. `forged_source`: its source address cannot come from that interface or that program. `isolated`:
-            networks are separate. `not_exposed`: only weave expose and routes connect the mesh with a host and its
-            other networks. `no_gateway`: no announced route allows it, or a published port or a service has no
-            container. `private_client`: a client of a published port has a private address and needs --masquerade, or
-            has no return route by its interface. `local_only`: its protocol or address must stay on one host or link.
-            `loop`: it would circle, or carry a tunnel inside itself. `confined`: an admin has confined a host to other
-            networks or routes. `no_route`: the sender or its host has no route to the destination. `no_return_route`:
-            the client's packets arrive, but the replies are lost. The server is not protected. `no_address`: the sender
-            has no address of the destination's IP family. `no_receiver`: no container or host has the destination
-            address. `host_facts`: it depends on facts that a host has not reported. `enforcement`: a host should deny
-            it, but is not known to enforce the rules. `cluster_policies`: it depends on a Kubernetes cluster whose
-            policies or Services this host does not know. `lan_port`: one end may be a device behind a LAN port, which
-            no record lists."
+          description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+            `egress_label`: the sender's allowlist (weave.egress) does not allow it. `labels_unknown`: the container is
+            cut off until its labels are known. `spoofed`: a container used a source address or a role that it was not
+            assigned. `forged_source`: its source address is not valid for that interface or program. `isolated`: the
+            source and destination are on separate networks. `not_exposed`: traffic between the mesh and a host or its
+            other networks requires weave expose or a route. `no_gateway`: no announced route allows it, or a published
+            port or a service has no container. `private_client`: a client of a published port has a private address and
+            needs --masquerade, or has no return route through the interface it arrived on. `local_only`: its protocol
+            or address must stay on one host or link. `loop`: it would loop, or send a tunnel through itself.
+            `confined`: an admin has confined a host to other networks or routes. `no_route`: the sender or its host has
+            no route to the destination. `no_return_route`: the client's packets arrive, but the replies are lost. The
+            server is not protected. `no_address`: the sender has no address of the destination's IP family.
+            `no_receiver`: no container or host has the destination address. `host_facts`: it depends on facts that a
+            host has not reported. `enforcement`: a host should deny it, but is not known to enforce the rules.
+            `cluster_policies`: it depends on a Kubernetes cluster whose policies or Services this host does not know.
+            `lan_port`: one end may be a device behind a LAN port, which no record lists."
         missing:
           type: array
           items: {$ref: "#/components/schemas/MissingEntryView"}
@@ -7858,23 +7876,23 @@ components:
                     lan_port
                   ]
                 type: string
-                description: "`policy_egress`: a policy of the sender forbids it. `policy_ingress`: a policy of the receiver forbids it.
-                  `egress_label`: an allowlist of the sender (weave.egress) does not allow it. `labels_unknown`: the
+                description: "`policy_egress`: a policy on the sender denies it. `policy_ingress`: a policy on the receiver denies it.
+                  `egress_label`: the sender's allowlist (weave.egress) does not allow it. `labels_unknown`: the
                   container is cut off until its labels are known. `spoofed`: a container used a source address or a
-                  role that it was not given. `forged_source`: its source address cannot come from that interface or
-                  that program. `isolated`: networks are separate. `not_exposed`: only weave expose and routes connect
-                  the mesh with a host and its other networks. `no_gateway`: no announced route allows it, or a
-                  published port or a service has no container. `private_client`: a client of a published port has a
-                  private address and needs --masquerade, or has no return route by its interface. `local_only`: its
-                  protocol or address must stay on one host or link. `loop`: it would circle, or carry a tunnel inside
-                  itself. `confined`: an admin has confined a host to other networks or routes. `no_route`: the sender
-                  or its host has no route to the destination. `no_return_route`: the client's packets arrive, but the
-                  replies are lost. The server is not protected. `no_address`: the sender has no address of the
-                  destination's IP family. `no_receiver`: no container or host has the destination address.
-                  `host_facts`: it depends on facts that a host has not reported. `enforcement`: a host should deny it,
-                  but is not known to enforce the rules. `cluster_policies`: it depends on a Kubernetes cluster whose
-                  policies or Services this host does not know. `lan_port`: one end may be a device behind a LAN port,
-                  which no record lists."
+                  role that it was not assigned. `forged_source`: its source address is not valid for that interface or
+                  program. `isolated`: the source and destination are on separate networks. `not_exposed`: traffic
+                  between the mesh and a host or its other networks requires weave expose or a route. `no_gateway`: no
+                  announced route allows it, or a published port or a service has no container. `private_client`: a
+                  client of a published port has a private address and needs --masquerade, or has no return route
+                  through the interface it arrived on. `local_only`: its protocol or address must stay on one host or
+                  link. `loop`: it would loop, or send a tunnel through itself. `confined`: an admin has confined a host
+                  to other networks or routes. `no_route`: the sender or its host has no route to the destination.
+                  `no_return_route`: the client's packets arrive, but the replies are lost. The server is not protected.
+                  `no_address`: the sender has no address of the destination's IP family. `no_receiver`: no container or
+                  host has the destination address. `host_facts`: it depends on facts that a host has not reported.
+                  `enforcement`: a host should deny it, but is not known to enforce the rules. `cluster_policies`: it
+                  depends on a Kubernetes cluster whose policies or Services this host does not know. `lan_port`: one
+                  end may be a device behind a LAN port, which no record lists."
               policies:
                 type: array
                 items: {type: string}

@@ -11,5 +11,5 @@ const namedMax = 10;
 export function takeoverWaitText(members: readonly string[]): string {
   const named = members.toSorted().slice(0, namedMax).join(", ");
   const more = members.length > namedMax ? ` and ${members.length - namedMax} more (see weave status --json)` : "";
-  return `the addresses of ejected hosts return to the mesh only after an answer from ${named}${more}, because a member may have received some of them. Until then the mesh also cannot forget vanished ephemeral hosts. Start or reconnect each named host. If a host is gone for good, remove it with weave host rm`;
+  return `the addresses of removed hosts cannot be reclaimed without a response from ${named}${more}, because a member may have received some of them. Until then, the mesh also cannot clean up ephemeral hosts that have disappeared. Start or reconnect each of these hosts. If a host is permanently offline, remove it with weave host rm`;
 }

@@ -7,9 +7,9 @@ export function deadUplinkTexts(uplinks: readonly UplinkView[]): readonly string
     uplinks.filter(({ state }) => state === "dead"),
     ({ interface: name, family }) => {
       const backup = uplinks.find((uplink) => uplink.family === family && uplink.state !== "dead");
-      const failure = `the uplink ${name} is dead: no member answers through it`;
-      if (backup?.state === "unanswered") return `${failure}, nor through the backup ${backup.interface}`;
-      return `${failure}, so the mesh uses the backup ${backup?.interface}`;
+      const failure = `uplink ${name} is dead: no member is reachable through it`;
+      if (backup?.state === "unanswered") return `${failure} or through the backup ${backup.interface}`;
+      return `${failure}, so the mesh is using the backup ${backup?.interface}`;
     },
   );
   return Array.from(dead, ([text, group]) => `${text} (${group.map(({ family }) => family).join(", ")})`);

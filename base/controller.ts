@@ -218,7 +218,7 @@ class Loop<Values> implements Controller, Activity {
   }
 
   #assertOpen(): void {
-    if (this.#isClosed) throw new WeaveError("API_ROUTER_ENDING", "the router is ending");
+    if (this.#isClosed) throw new WeaveError("API_ROUTER_ENDING", "the router is shutting down");
   }
 
   #recordFailure(error: Error): void {

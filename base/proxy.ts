@@ -13,7 +13,7 @@ export interface HttpProxy {
 
 /** The error text for an invalid proxy URL. It does not repeat the URL, which may contain a password. */
 export const invalidProxy =
-  "not a valid proxy. Use http://HOST:PORT or https://HOST:PORT, with USER:PASSWORD@ if needed";
+  "not a valid proxy URL. Use http://HOST:PORT or https://HOST:PORT, with USER:PASSWORD@ if needed";
 
 /** The environment variables that name the proxy. The lower-case name takes precedence, as in curl. */
 export const proxyVariables: readonly string[] = ["https_proxy", "HTTPS_PROXY"];

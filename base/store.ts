@@ -168,7 +168,7 @@ export class SqliteStore implements DurableState {
 
   /** Throws if the store is closed. Requests can still arrive then, because the API must answer the request to stop. */
   #assertOpen(): void {
-    if (!this.#database.isOpen) throw new WeaveError("API_ROUTER_ENDING", "the router is ending");
+    if (!this.#database.isOpen) throw new WeaveError("API_ROUTER_ENDING", "the router is shutting down");
   }
 }
 
@@ -200,7 +200,7 @@ function checkedVersion(database: DatabaseSync, file: string): number {
   if (found <= schemaVersion) return found;
   throw new WeaveError(
     "STORE_NEWER",
-    `${file} was written by a newer weave (schema ${found}, this one knows ${schemaVersion}): use that version again, or restore a backup`,
+    `${file} was written by a newer version of weave (schema ${found}; this version supports ${schemaVersion}). Go back to the newer version, or restore a backup`,
     { file, found, known: schemaVersion },
   );
 }
@@ -215,7 +215,7 @@ function syncDirectory(directory: string): void {
 function corrupt(file: string, reason: string, cause?: unknown): WeaveError {
   return new WeaveError(
     "STORE_CORRUPT",
-    `${file} is damaged (${reason}): restore it from a backup, or move it away and let this host join again`,
+    `${file} is damaged (${reason}): restore it from a backup, or move it aside and rejoin the mesh`,
     { file },
     cause,
   );
@@ -232,7 +232,12 @@ function withNamedFailure<T>(file: string, action: () => T): T {
     const system = error instanceof Error && "code" in error ? String(error.code) : "";
     if (code === sqlite.corrupt || code === sqlite.notDatabase) throw corrupt(file, reason, error);
     if (code === sqlite.full || system === "ENOSPC") {
-      throw new WeaveError("STORE_FULL", `no space is left for ${file}: free some and start again`, { file }, error);
+      throw new WeaveError(
+        "STORE_FULL",
+        `no space left for ${file}; free up some space and start the router again`,
+        { file },
+        error,
+      );
     }
     if (code === sqlite.busy || code === sqlite.locked) {
       throw new WeaveError("STORE_LOCKED", `${file} is in use by another process`, { file }, error);

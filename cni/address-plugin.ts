@@ -104,7 +104,7 @@ function check(invocation: Invocation, owner: AddressOwner, overlay: ContainerOv
       (allocation) => allocation.owner.container === owner.container && allocation.owner.interface === owner.interface,
     );
   if (mine?.addresses.some((held) => ips.some(({ address }) => sameAddress(formatCidr(held), address)))) return;
-  throw cniError("CNI_CHECK_FAILED", `${invocation.containerId} holds none of the addresses in prevResult`);
+  throw cniError("CNI_CHECK_FAILED", `${invocation.containerId} does not own any of the addresses in prevResult`);
 }
 
 async function collect(invocation: Invocation, overlay: ContainerOverlay): Promise<void> {

@@ -28,15 +28,15 @@ export async function checkInterface(invocation: Invocation, call: CniRequest, o
   if (at < 0) throw cniError("CNI_CONFIG_INVALID", `prevResult has no interface ${name} in the container`);
   const netns = await platform.namespaceOf(call);
   const inside = await platform.getLink(name, netns);
-  if (inside === undefined) throw fail(`the interface ${name} is gone`);
-  if (!inside.isUp) throw fail(`the interface ${name} is down`);
+  if (inside === undefined) throw fail(`interface ${name} no longer exists`);
+  if (!inside.isUp) throw fail(`interface ${name} is down`);
   const { mac } = previous.interfaces[at] ?? {};
   if (mac !== undefined && mac.toLowerCase() !== inside.mac)
-    throw fail(`${name} has the MAC ${inside.mac}, not ${mac}`);
+    throw fail(`${name} has MAC address ${inside.mac}, expected ${mac}`);
   const addresses = await platform.listAddresses(name, netns);
   for (const { address } of previous.ips.filter((ip) => ip.interface === at))
     if (!addresses.some((assigned) => !assigned.isLocal && sameAddress(assigned.address, address)))
-      throw fail(`${name} lacks the address ${address}`);
+      throw fail(`${name} is missing address ${address}`);
   const present = (await platform.routesThrough(name, netns)).map(({ destination }) => destination);
   const { isDefaultGateway, routes } = readCniNetwork(invocation);
   const ours = [...(isDefaultGateway ? ["0.0.0.0/0"] : []), ...routes.map(({ dst }) => dst)];
@@ -45,13 +45,13 @@ export async function checkInterface(invocation: Invocation, call: CniRequest, o
       ours.some((destination) => sameAddress(destination, dst)) &&
       !present.some((destination) => sameAddress(destination, dst)),
   );
-  if (missing !== undefined) throw fail(`the route to ${missing.dst} is gone`);
+  if (missing !== undefined) throw fail(`the route to ${missing.dst} is missing`);
   const attachment = overlay.endpoints.get(portOf({ container: containerId, interface: name }));
   const port = attachment && (await platform.getLink(attachment.hostInterface));
   if (attachment === undefined || port?.master !== bridgeOf(attachment.network))
-    throw fail(`${name} is not on a bridge of this host`);
+    throw fail(`${name} is not attached to a bridge on this host`);
   const network = meshNetworkOf(invocation) ?? defaultNetworkName;
-  if (attachment.network !== numberOf(network)) throw fail(`${name} is not on the network ${network}`);
+  if (attachment.network !== numberOf(network)) throw fail(`${name} is not on network ${network}`);
   if (mac !== undefined) await overlay.containers.takeMac({ container: containerId, interface: name }, inside.mac);
   const held = overlay.held().find(({ owner }) => owner.container === containerId && owner.interface === name);
   const lost = attachment.addresses.find(
@@ -65,7 +65,7 @@ export async function checkInterface(invocation: Invocation, call: CniRequest, o
 export function expected(invocation: Invocation): PluginResult {
   const previous = previousResultOf(invocation);
   if (previous !== undefined) return previous;
-  throw cniError("CNI_CONFIG_INVALID", "CHECK needs prevResult, the result of ADD");
+  throw cniError("CNI_CONFIG_INVALID", "CHECK requires prevResult, the result of ADD");
 }
 
 /**

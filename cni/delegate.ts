@@ -62,7 +62,10 @@ export function throwCarried({ carried = "" }: CniRequest): void {
   const failure = parseJson(Buffer.from(carried, "base64url").toString());
   throw v.is(Failure, failure)
     ? cniError("CNI_DELEGATE_FAILED", failure.msg, { number: failure.code, details: failure.details })
-    : cniError("CNI_DECODING_FAILED", "cannot decode the field carried: it is not what the router sent to the plugin");
+    : cniError(
+        "CNI_DECODING_FAILED",
+        'cannot decode the "carried" field: it does not match what the router sent to the plugin',
+      );
 }
 
 /** Returns a caught `WeaveError`, so that it can be reported later. Any other error is a bug, and is thrown again. */
@@ -108,7 +111,7 @@ const notFound = 127;
 export function assertSucceeded({ status, output }: Delegated, program: string): void {
   if (status === 0) return;
   if (status === notFound)
-    throw cniError("CNI_CONFIG_INVALID", `the network's IPAM plugin ${program} is in no folder of CNI_PATH`);
+    throw cniError("CNI_CONFIG_INVALID", `the network's IPAM plugin ${program} was not found in CNI_PATH`);
   const { code, msg, details } = fieldsIn(output);
   const reason = typeof msg === "string" ? msg : `exit status ${status}`;
   const number = typeof code === "number" ? code : 100;

@@ -308,7 +308,7 @@ function routesBy(gateways: Gateways, network: InterfaceConfig, source: Source):
     ...(gateways.ipv6 === undefined ? [] : [{ dst: "::/0", gw: gateways.ipv6 }]),
   ];
   if (network.isDefaultGateway && everywhere.length === 0)
-    throw cniError("CNI_CONFIG_INVALID", "isDefaultGateway is set, and the IPAM plugin named no gateway");
+    throw cniError("CNI_CONFIG_INVALID", "isDefaultGateway is set, but the IPAM plugin did not return a gateway");
   const named = [...network.routes, ...source.routes].map((route) => {
     const gw = route.gw ?? (familyOf(route.dst) === "IPv6" ? gateways.ipv6 : gateways.ipv4);
     if (gw === undefined) throw cniError("CNI_CONFIG_INVALID", `the route to ${route.dst} has no gateway`);

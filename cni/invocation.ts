@@ -51,7 +51,7 @@ const needed: Readonly<Record<CniCommand, readonly (keyof typeof variables)[]>> 
 
 const NetworkName = textThat(
   (name) => namePattern.test(name),
-  "letters, digits and _.- that begin with a letter or digit",
+  "a name made of letters, digits and _.-, starting with a letter or digit",
 );
 const invalid = (text: string) => cniError("CNI_ENVIRONMENT_INVALID", text);
 
@@ -61,12 +61,11 @@ const invalid = (text: string) => cniError("CNI_ENVIRONMENT_INVALID", text);
  */
 export function invocationOf(call: CniRequest): Invocation {
   const { command } = call;
-  if (!isCommand(command)) throw invalid(`CNI_COMMAND is ${JSON.stringify(command)}`);
+  if (!isCommand(command)) throw invalid(`unknown CNI_COMMAND ${JSON.stringify(command)}`);
   const missing = needed[command].filter((name) => call[name] === "").map((name) => variables[name][0]);
-  if (missing.length > 0) throw invalid(`${command} needs ${missing.join(", ")}`);
+  if (missing.length > 0) throw invalid(`${command} requires ${missing.join(", ")}`);
   const wrong = needed[command].find((name) => !variables[name][1].test(call[name]));
-  if (wrong !== undefined)
-    throw invalid(`${variables[wrong][0]} is ${JSON.stringify(call[wrong])}, which is not valid`);
+  if (wrong !== undefined) throw invalid(`invalid ${variables[wrong][0]} ${JSON.stringify(call[wrong])}`);
   const config = parseJson(call.config);
   if (!isFields(config))
     throw cniError(
@@ -93,11 +92,11 @@ function versionOf(config: Fields, command: CniCommand): CniVersion {
   // A configuration without `cniVersion` is of the specification's first version.
   const version = read(optionalText, config["cniVersion"], "cniVersion") ?? "0.1.0";
   if (!isSupported(version)) {
-    const text = `cniVersion is ${version}, and weave speaks ${supportedVersions.join(", ")}`;
+    const text = `unsupported cniVersion ${version}; the supported versions are ${supportedVersions.join(", ")}`;
     throw cniError("CNI_VERSION_INCOMPATIBLE", text);
   }
   if (isAtLeast(version, commandsSince[command])) return version;
-  const text = `${command} came with version ${commandsSince[command]}, and the configuration has cniVersion ${version}`;
+  const text = `${command} requires cniVersion ${commandsSince[command]} or later, but the configuration specifies ${version}`;
   throw cniError("CNI_VERSION_INCOMPATIBLE", text);
 }
 
@@ -107,7 +106,7 @@ function argumentsOf({ arguments: text }: CniRequest): ReadonlyMap<string, strin
   for (const pair of text.split(";").filter((part) => part !== "")) {
     const [, key, value] = /^([^=]+)=(.*)$/.exec(pair) ?? [];
     if (key === undefined || value === undefined)
-      throw invalid(`CNI_ARGS has ${JSON.stringify(pair)}, which is not of the form KEY=VALUE`);
+      throw invalid(`CNI_ARGS contains ${JSON.stringify(pair)}, which is not of the form KEY=VALUE`);
     pairs.set(key, value);
   }
   if (/^(1|t|true)$/i.test(pairs.get("IgnoreUnknown") ?? "")) return pairs;
@@ -115,5 +114,5 @@ function argumentsOf({ arguments: text }: CniRequest): ReadonlyMap<string, strin
     (key) => !["IgnoreUnknown", "IP", "MAC"].includes(key) && !key.startsWith("K8S_"),
   );
   if (unknown.length === 0) return pairs;
-  throw invalid(`CNI_ARGS has unknown keys: ${unknown.join(", ")}; IgnoreUnknown=1 lets them pass`);
+  throw invalid(`CNI_ARGS has unknown keys: ${unknown.join(", ")}; set IgnoreUnknown=1 to ignore them`);
 }

@@ -29,12 +29,12 @@ import type { Invocation } from "./invocation.ts";
 import { CniRoute, PluginResult } from "./result.ts";
 
 const flag = (usual: boolean) => v.optional(v.boolean("true or false"), usual);
-const text = v.string("a text");
+const text = v.string("a string");
 
 /** Whether `type` can name an IPAM plugin. `weave-net` cannot, because it would run itself endlessly. */
 const isIpamPlugin = (type: string) => type !== "weave-net" && /^[A-Za-z0-9][A-Za-z0-9_.-]*$/.test(type);
 const IpamType = fieldsOf({ type: unless("", textThat(isIpamPlugin, "an IPAM plugin's name")) });
-const MeshNetwork = unless("", textThat(isNetworkName, "a name of letters, digits and _.-"));
+const MeshNetwork = unless("", textThat(isNetworkName, "a name made of letters, digits and _.-"));
 
 /** Parses an IPv4 address with an optional prefix length. Without one, `requestsOf` uses the subnet's length. */
 function parseWanted(given: string): { readonly address: number; readonly prefixLength?: number } | undefined {
@@ -43,7 +43,7 @@ function parseWanted(given: string): { readonly address: number; readonly prefix
 }
 
 const Ips = optionalListOf(
-  parsed(parseWanted, "an IPv4 address; a container's IPv6 address follows from its IPv4 address"),
+  parsed(parseWanted, "an IPv4 address; a container's IPv6 address is derived from its IPv4 address"),
 );
 const Mac = unless(
   "",
@@ -75,7 +75,7 @@ const Network = fieldsOf({
   /** Restricts containers to this address family. If undefined, they get the families that the mesh network has. */
   ipFamily: unless("", oneOf("IPv4", "IPv6")),
   /** Additional source addresses for containers. Only the administrator can set them, never a pod's author. */
-  allowAddresses: optionalListOf(textThat(isAllowable, "an address, a network without host bits, or a MAC")),
+  allowAddresses: optionalListOf(textThat(isAllowable, "an address, a network without host bits, or a MAC address")),
   routes: optionalListOf(CniRoute),
   dns: v.optional(anyObject),
   ipam: v.optional(Ipam, {}),
@@ -132,14 +132,14 @@ export function refuseUnsupported(invocation: Invocation, { ipMasq, gateway }: C
   if (ipMasq && gateway !== undefined && delegateOf(invocation) === undefined)
     throw cniError(
       "CNI_FIELD_UNSUPPORTED",
-      "ipMasq makes this host the gateway, and ipam.gateway names one that is there already: leave one of them out",
+      "ipMasq makes this host the gateway, but ipam.gateway specifies an existing gateway; remove one of them",
     );
   const { config } = invocation;
   const key = ["bridge", "vlan", "vlanTrunk", "promiscMode"].find(
     (option) => config[option] && config[option] !== overlayBridge,
   );
   if (key === undefined) return;
-  const reason = `weave-net has no ${key}, and the configuration says ${key}: ${JSON.stringify(config[key])}`;
+  const reason = `weave-net does not support ${key}, but the configuration sets ${key}: ${JSON.stringify(config[key])}`;
   throw cniError("CNI_FIELD_UNSUPPORTED", reason);
 }
 

@@ -88,10 +88,11 @@ function pathOf(
   if (fast.state === "in-use")
     return { path: { kind: "fast", ...(fast.carrier && { carrier: fast.carrier }) }, why: fast.why };
   if (!sources.tables.facts) return none("the datapath process is not running");
-  if (peer.hops.length === 0) return none("no established links lead to the peer");
+  if (peer.hops.length === 0) return none("no established connections lead to the peer");
   if (!sessions.current && refusal) return none(refusal);
-  if (!sessions.current) return none(isHandshaking ? "the session is being agreed" : "no traffic, so no session");
-  if (!counters) return none("nothing was sent or heard yet");
+  if (!sessions.current)
+    return none(isHandshaking ? "the session is being negotiated" : "no session because there is no traffic");
+  if (!counters) return none("nothing has been sent or received yet");
   // The datapath process reports a next hop only once it has sent a frame. Until then the hop is 0, and the path counts
   // as direct if the peer answers heartbeats on it.
   const isFirst = counters.hop === peer.shortId || counters.hop === 0;
@@ -100,13 +101,13 @@ function pathOf(
       path: { kind: "direct" },
       why: counters.isTcpFallback
         ? tcpFallbackWhy(counters, true)
-        : (directReason(counters) ?? "the direct path answers"),
+        : (directReason(counters) ?? "the direct path is responding"),
     };
-  if (counters.hop === peer.shortId) return none("the direct path does not answer");
-  if (counters.hop === 0) return none(counters.framesOut > 0 ? "no path answers" : "nothing was sent yet");
+  if (counters.hop === peer.shortId) return none("the direct path is not responding");
+  if (counters.hop === 0) return none(counters.framesOut > 0 ? "no path is responding" : "nothing has been sent yet");
   const via = sources.peersByShortId.get(counters.hop)?.peer.key;
   if (via === undefined) return none("the relay in use has left the mesh");
-  const failure = peer.underlay ? "the direct path does not answer" : "no direct address is known";
+  const failure = peer.underlay ? "the direct path is not responding" : "no direct address is known";
   const isAvoided = counters.isDetour === true && answersDirectly({ counters, liveness });
   return { path: { kind: "relay", via }, why: isAvoided ? detourReason(counters) : failure };
 }

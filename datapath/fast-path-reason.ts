@@ -17,7 +17,7 @@ export interface FastPathReason {
 /** The state of a peer in a routed mesh that has just agreed on the fast path, before its route has been looked up. */
 export const notRoutedYet: RouteState = {
   state: "down",
-  why: "both hosts agree, and the router is looking for a direct route",
+  why: "enabled on both hosts; the router is looking for a direct route",
 };
 
 /** Explains the fast path's state from its probes. `counters` is undefined until the datapath process reports them. */
@@ -26,27 +26,30 @@ export function reasonOfProbes(
   { encrypted, port }: { readonly encrypted: boolean; readonly port: number },
 ): FastPathReason {
   if (counters === undefined) {
-    return { state: "down", why: "both hosts agree, and the datapath process has not probed it yet" };
+    return { state: "down", why: "enabled on both hosts, but the datapath process has not probed it yet" };
   }
   if (counters.live) {
-    const plaintext = encrypted ? "; in plaintext, since both hosts trust the underlay" : "";
-    return { state: "in-use", why: `both hosts agree, and full-size probes pass in both directions${plaintext}` };
+    const plaintext = encrypted ? "; unencrypted, because both hosts trust the underlay" : "";
+    return {
+      state: "in-use",
+      why: `enabled on both hosts, and full-size probes succeed in both directions${plaintext}`,
+    };
   }
   switch (counters.state) {
     case "unknown":
-      return { state: "down", why: "both hosts agree, and it is being probed" };
+      return { state: "down", why: "enabled on both hosts, and being probed" };
     case "dead":
       if (counters.awaited > 0) {
-        const why = `probes succeed again; ${counters.awaited} more in a row are needed before the fast path is used`;
+        const why = `probes are succeeding again; ${counters.awaited} more in a row are needed before the fast path is used`;
         return { state: "down", why };
       }
       return {
         state: "down",
-        why: `full-size probes are not answered: UDP port ${port} is blocked between the two hosts, or the underlay's MTU is too small`,
+        why: `full-size probes get no reply: UDP port ${port} is blocked between the two hosts, or the underlay's MTU is too small`,
       };
     case "alive":
       return counters.remoteReady
-        ? { state: "down", why: "probes pass, and this host's firewall rules for it are missing" }
-        : { state: "down", why: "this host's probes are answered, and the peer's are not yet" };
+        ? { state: "down", why: "probes succeed, but this host's firewall rules for the fast path are missing" }
+        : { state: "down", why: "this host's probes succeed, but the peer's have not succeeded yet" };
   }
 }

@@ -154,12 +154,12 @@ describe("a fast path", () => {
   });
 
   it.each([
-    ["a peer without an offer", {}, null, /unavailable: the peer offers no fast path/],
-    ["a peer that does not", {}, { consents: false, port: 6784 }, /does not agree/],
+    ["a peer without an offer", {}, null, /unavailable: the peer does not offer a fast path/],
+    ["a peer that does not", {}, { consents: false, port: 6784 }, /the peer declined it/],
     ["another port", {}, { consents: true, port: 7000 }, /different VXLAN ports/],
     ["an address of one link", { underlay: { host: "fe80::2%eth0", port: 6783 } }, yes, /is link-local/],
     ["a peer whose underlay address is unknown", { hops: [keyOf(3)] }, yes, /underlay address is unknown/],
-    ["an address that two have", { underlay: { host: "10.0.0.3", port: 6783 } }, yes, /another peer has/],
+    ["an address that two have", { underlay: { host: "10.0.0.3", port: 6783 } }, yes, /another peer also has/],
   ])("is not agreed with %s", (_what, change, offer, why) => {
     const testbed = new Testbed().begin(peerOf(2, change), peerOf(3));
     testbed.offered(2, offer);
@@ -198,8 +198,8 @@ describe("a fast path", () => {
   });
 
   it.each([
-    ["fd00:98::2", /both hosts agree/],
-    ["fd00:99::2", /both hosts agree/],
+    ["fd00:98::2", /enabled on both hosts/],
+    ["fd00:99::2", /enabled on both hosts/],
     ["fd00:9a::2", /does not trust/],
   ])("trusts IPv6 networks, too: %s", (host, why) => {
     const testbed = new Testbed(trusting).begin(peerOf(2, { underlay: { host, port: 6783 } }));
@@ -215,7 +215,7 @@ describe("a fast path", () => {
     expect(testbed.machine.offerTo(keyOf(3))?.consents).toBe(false);
     expect(testbed.why(3)).toMatch(/unavailable: this host does not trust the underlay of 10.0.1.3/);
     testbed.step({ kind: "counters", peers: [counters(2, live)] });
-    expect(testbed.why(2)).toMatch(/in plaintext/);
+    expect(testbed.why(2)).toMatch(/unencrypted/);
   });
 
   it("is nowhere where it is switched off or the kernel cannot, and not spoken of by a router that has none", () => {
@@ -264,12 +264,12 @@ describe("a mesh that routes", () => {
     testbed.run(200);
     expect(testbed.told.size).toBe(0);
     expect(testbed.kernel?.peers.map(({ address }) => address)).toEqual(["10.0.0.2", "10.0.0.3"]);
-    expect(testbed.why(2)).toMatch(/down: both hosts agree/);
+    expect(testbed.why(2)).toMatch(/down: enabled on both hosts/);
     const routes = new Map([[peerOf(2).id, { state: "in-use", why: "by a plain route" } as const]]);
     testbed.step({ kind: "fast-path-routes", routes });
     expect(testbed.why(2)).toBe("in-use: by a plain route");
     testbed.offered(2, { consents: false, port: 6784 });
-    expect(testbed.why(2)).toMatch(/unavailable: the peer does not agree/);
+    expect(testbed.why(2)).toMatch(/unavailable: the peer declined it/);
     testbed.run(200);
     expect(testbed.kernel?.peers.map(({ address }) => address)).toEqual(["10.0.0.3"]);
   });
@@ -374,7 +374,7 @@ describe("the words of both ends", () => {
       mesh.run(10_000);
       for (const host of [a, b]) {
         const why = host.router?.status().peers[0]?.candidates[0]?.why;
-        expect(why).toMatch(/^both hosts agree/);
+        expect(why).toMatch(/^enabled on both hosts/);
       }
     },
   );
@@ -400,5 +400,5 @@ it("the offer of an init counts only when its sender uses the session", () => {
   mesh.deliver(from, to, payload);
   mesh.run(2_000);
   expect(receiver.events).toContain("session-established");
-  expect(receiver.router?.status().peers[0]?.candidates[0]?.why).toMatch(/^both hosts agree/);
+  expect(receiver.router?.status().peers[0]?.candidates[0]?.why).toMatch(/^enabled on both hosts/);
 });

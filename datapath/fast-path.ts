@@ -320,9 +320,9 @@ export class FastPath {
     const { offer } = peer;
     const { port } = this.#options;
     if (offer === undefined)
-      return { state: "idle", why: "no session, so nothing is agreed with the peer", final: false };
-    if (offer === "silent") return refused("the peer offers no fast path");
-    if (!offer.consents) return refused("the peer does not agree: its own weave status connections says why");
+      return { state: "idle", why: "there is no session, so nothing has been negotiated with the peer", final: false };
+    if (offer === "silent") return refused("the peer does not offer a fast path");
+    if (!offer.consents) return refused("the peer declined it; run weave status connections on the peer to see why");
     if (offer.port === port) return undefined;
     return refused(`the two hosts use different VXLAN ports (${port} here, ${offer.port} there)`);
   }
@@ -332,27 +332,27 @@ export class FastPath {
     // After a restart the view of the mesh is incomplete for a while. So a refusal for a missing peer or address
     // becomes final, and removes an earlier router's fast path, only when the grace period is over.
     const notYet = (why: string) => refused(why, this.#isGraceOver);
-    if (this.#kernel === undefined) return notYet("this host's kernel is being prepared");
+    if (this.#kernel === undefined) return notYet("this host is still configuring its kernel");
     if (this.#kernel.unusable !== undefined)
       return refused(`this host cannot use the fast path: ${this.#kernel.unusable}`);
     if (peer.networks)
-      return refused("the peer is confined to some networks, which the kernel cannot enforce on the fast path");
+      return refused("the peer is confined to specific networks, which the kernel cannot enforce on the fast path");
     if (!peer.hops.includes(peer.key)) return notYet("the peer's underlay address is unknown");
-    if (address === undefined) return notYet("no underlay address of the peer is known");
+    if (address === undefined) return notYet("no underlay address is known for the peer");
     const isIpv6 = familyOf(address) === "IPv6";
     if (isIpv6 && (!isIp(address) || prefixContains(linkLocalIpv6, address))) {
       return refused(`cannot use VXLAN: the peer's underlay address ${address} is link-local`);
     }
     if (isIpv6 && this.#kernel.isRouted)
-      return refused("the peer's underlay address is IPv6, and direct routes need an IPv4 underlay");
+      return refused("the peer's underlay address is IPv6, but direct routes require an IPv4 underlay");
     if (isIpv6 && this.#kernel.devices.vxlan6 === 0) {
-      return refused("the peer's underlay address is IPv6, and this host's kernel has no VXLAN device for that");
+      return refused("the peer's underlay address is IPv6, but this host's kernel has no IPv6 VXLAN device");
     }
     if (!this.#trusts(address)) {
       return refused(`this host does not trust the underlay of ${address} (--fast-path trusted=)`);
     }
     if ((this.#addresses.get(address) ?? 0) > 1)
-      return refused(`another peer has the underlay address ${address}, too`);
+      return refused(`another peer also has the underlay address ${address}`);
     return undefined;
   }
 

@@ -69,9 +69,9 @@ test("UDP that does not pass is told by direction, also while TCP carries the pa
 
 test("an idle pair, a handshake, a peer that is out of the question", () => {
   expect(direct({ session: undefined, heardAt: now - 7_000 }, undefined)).toMatch(
-    /idle: no traffic.*last good 7 s ago/,
+    /idle: no session because there is no traffic.*last seen 7 s ago/,
   );
-  expect(direct({ session: undefined, handshaking: true }, undefined)).toMatch(/down: the session is being agreed/);
+  expect(direct({ session: undefined, handshaking: true }, undefined)).toMatch(/down: the session is being negotiated/);
   expect(direct({ hops: ["c"] }, undefined)).toMatch(/unavailable: the peer's underlay address is unknown/);
   expect(direct({ underlay: undefined }, undefined)).toMatch(/unavailable: no underlay address/);
   expect(direct({}, 100, { tables: { isUp: false } })).toMatch(/down: the datapath process/);
@@ -79,10 +79,14 @@ test("an idle pair, a handshake, a peer that is out of the question", () => {
 
 test("relays follow in order, one in use where the direct path fails, also before anything was sent", () => {
   const cut: Shape = { hops: ["b", "c"], alive: false };
-  expect(statesTo({ ...cut, hop: 3 }, undefined)[2]).toMatch(/relay in-use: the direct path does not work, and/);
-  expect(statesTo({ ...cut, session: { confirmed: false } }, undefined)[2]).toMatch(/in-use: .*nothing was sent yet/);
-  expect(statesTo({ hops: ["b", "c"], hop: 2 }, 100)[2]).toMatch(/relay ready: the relay answers; the direct path is/);
-  expect(statesTo(cut, undefined, { alive: false })[2]).toMatch(/relay down: the relay does not answer/);
+  expect(statesTo({ ...cut, hop: 3 }, undefined)[2]).toMatch(/relay in-use: the direct path is down, and/);
+  expect(statesTo({ ...cut, session: { confirmed: false } }, undefined)[2]).toMatch(
+    /in-use: .*nothing has been sent yet/,
+  );
+  expect(statesTo({ hops: ["b", "c"], hop: 2 }, 100)[2]).toMatch(
+    /relay ready: the relay is responding; the direct path is/,
+  );
+  expect(statesTo(cut, undefined, { alive: false })[2]).toMatch(/relay down: the relay is not responding/);
   expect(statesTo({ hops: ["b", "gone"], hop: 2 }, 100)).toHaveLength(3);
 });
 
@@ -107,15 +111,15 @@ test("each address of the peer is listed with the reason why it has won or lost"
     },
   };
   expect(statesTo(shape, 100).slice(1)).toEqual([
-    "sleeve in-use: the peer answers directly on a private network",
+    "sleeve in-use: the peer is directly reachable on a private network",
     "sleeve ready: a private network is preferred",
-    expect.stringMatching(/^sleeve down: .* another network, or a firewall/),
-    expect.stringMatching(/^sleeve unavailable: .* no private address of this host/),
+    expect.stringMatching(/^sleeve down: .* a different network or behind a firewall/),
+    expect.stringMatching(/^sleeve unavailable: .* no route to it from a private address/),
   ]);
 });
 
 test.each([
-  [{ lost: 10, verdict: "lossy" }, "loses about 10 % of the packets"],
+  [{ lost: 10, verdict: "lossy" }, "is losing about 10 % of the packets"],
   [{ rttMicros: 200_000, verdict: "slower" }, "is clearly slower"],
 ] as const)(
   "a direct path that answers is avoided, and not called down, while a relay is better: %j",

@@ -82,7 +82,10 @@ function besideTheFastPath(candidate: PathCandidate): PathCandidate {
 /** Rewords the reason of a relay that took the last packet, although the direct path works again. */
 function untilTheNextPacket(candidate: PathCandidate): PathCandidate {
   if (candidate.kind !== "relay" || candidate.state !== "in-use") return candidate;
-  return { ...candidate, why: "the last packets took it; the direct path works again, and the next packets take that" };
+  return {
+    ...candidate,
+    why: "used for the most recent packets; the direct path has recovered and will be used from now on",
+  };
 }
 
 /** Describes the fast path. It crosses the same network as the direct path, so it is avoided whenever that path is. */
@@ -115,7 +118,7 @@ function otherAddresses({ devices }: CandidateSources, control: ControlPeer): re
   const isEndpointSilent = !answersDirectly(control) || counters.isTcpFallback;
   const stateOf = (path: PathCounters): Reasoned => {
     if (path.state === "dead" || isEndpointSilent)
-      return { state: "down", why: "the peer has stopped answering on it" };
+      return { state: "down", why: "the peer has stopped responding on this path" };
     const why = verdictText(path, counters);
     return path.verdict === "unmeasured" ? { state: "idle", why } : { state: "ready", why, ...numbersOf(path) };
   };
@@ -140,9 +143,12 @@ function otherAddresses({ devices }: CandidateSources, control: ControlPeer): re
         ...(isUnroutable
           ? {
               state: "unavailable",
-              why: "the address is private, and no private address of this host has a route to it",
+              why: "the address is private, and this host has no route to it from a private address",
             }
-          : { state: "down", why: "the peer does not answer at this address: another network, or a firewall" }),
+          : {
+              state: "down",
+              why: "the peer is not responding at this address; it may be on a different network or behind a firewall",
+            }),
       }),
     ),
   ];
@@ -157,10 +163,12 @@ function numbersOf(path: PathCounters): Pick<PathCandidate, "rttMicros" | "loss"
 }
 
 function relayInUse(measured: PathCounters | undefined): string {
-  return `the direct path does not work, and ${measured === undefined ? "the relay answers" : `of the relays this one is best, ${measure(measured)}`}`;
+  return `the direct path is down, and ${measured === undefined ? "the relay is responding" : `this is the best relay: ${measure(measured)}`}`;
 }
-const relayUnproven = "the direct path does not work; the relays answer, but the peer answers through none of them";
-const relayNext = "the direct path does not work; the relay answers and a session is agreed, nothing was sent yet";
+const relayUnproven =
+  "the direct path is down; the relays are responding, but the peer is not reachable through any of them";
+const relayNext =
+  "the direct path is down; the relay is responding and a session is established, but nothing has been sent yet";
 
 type Reasoned = Pick<PathCandidate, "state" | "why" | "blocked" | "rttMicros" | "loss" | "isSilent">;
 
@@ -169,21 +177,21 @@ function direct(
   { peer, counters, sessions, refusal, handshake, liveness }: ControlPeer,
   echoMs: number | undefined,
 ): Reasoned {
-  if (!sources.tables.isUp) return { state: "down", why: "the datapath process of this host is not running" };
+  if (!sources.tables.isUp) return { state: "down", why: "the datapath process is not running on this host" };
   if (!peer.hops.includes(peer.key)) return { state: "unavailable", why: "the peer's underlay address is unknown" };
-  if (!peer.underlay) return { state: "unavailable", why: "no underlay address of the peer is known" };
+  if (!peer.underlay) return { state: "unavailable", why: "no underlay address is known for the peer" };
   if (!sessions.current) {
     if (refusal) return { state: "down", why: refusal };
     if (handshake.inProgress)
-      return { state: "down", why: "the session is being agreed, over the control connections" };
-    return { state: "idle", why: `no traffic, so no session; ${lastGood(sources.now, liveness.heardAt)}` };
+      return { state: "down", why: "the session is being negotiated over the control connections" };
+    return { state: "idle", why: `no session because there is no traffic; ${lastGood(sources.now, liveness.heardAt)}` };
   }
   if (answersDirectly({ counters, liveness })) {
     if (counters?.isDetour && !counters.isTcpFallback) return { state: "avoided", why: detourReason(counters) };
     const inUse = counters === undefined || counters.hop === 0 || counters.hop === peer.shortId;
     const why = counters?.isTcpFallback
       ? tcpFallbackWhy(counters, inUse)
-      : `${directReason(counters) ?? "the peer answers probes sent directly to it"}${mtuFound(counters)}${familyFound(peer.underlay, counters)}`;
+      : `${directReason(counters) ?? "the peer responds to direct probes"}${mtuFound(counters)}${familyFound(peer.underlay, counters)}`;
     return {
       state: inUse ? "in-use" : "ready",
       why,
@@ -200,7 +208,7 @@ function direct(
 /** Why packets take the TCP fallback, or could take it. */
 export function tcpFallbackWhy(counters: PeerCounters, inUse: boolean): string {
   const direction = oneWay[blockedIn(counters)];
-  return `UDP does not pass both ways between the two hosts${direction && ` (${direction})`}, so the routers' control connection (TCP) ${inUse ? "carries" : "would carry"} the packets, slowly`;
+  return `UDP does not work in both directions between the two hosts${direction && ` (${direction})`}, so the control connection (TCP) ${inUse ? "carries" : "would carry"} the packets, which is slow`;
 }
 
 /**
@@ -221,7 +229,7 @@ function blockedIn({ isHeard = false, hearsUsMs = -1 }: Partial<PeerCounters> = 
 }
 
 function mtuFound(counters: PeerCounters | undefined): string {
-  return counters?.mtuState === "complete" ? `, packets of up to ${counters.mtu} bytes` : "";
+  return counters?.mtuState === "complete" ? `, with packets of up to ${counters.mtu} bytes` : "";
 }
 
 /** Returns a note for users if both hosts have IPv4 and IPv6, but UDP passes over only one of the two families. */
@@ -229,7 +237,7 @@ function familyFound(told: Endpoint, counters: PeerCounters | undefined): string
   const { endpoint, configuredAnswers } = counters ?? {};
   if (!endpoint || configuredAnswers || isIpv6(endpoint) === isIpv6(told)) return "";
   const [works, fails] = isIpv6(told) ? ["IPv4", "IPv6"] : ["IPv6", "IPv4"];
-  return `, by ${works} alone: over ${fails} UDP does not pass (${formatEndpoint(told)} does not answer)`;
+  return `, over ${works} only, because UDP over ${fails} is not getting through (no response from ${formatEndpoint(told)})`;
 }
 
 const isIpv6 = ({ host }: Endpoint) => familyOf(host) === "IPv6";
@@ -248,20 +256,24 @@ function silence(
   echoMs: number | undefined,
 ): string {
   const direction = oneWay[blockedIn(counters)];
-  if (direction !== "") return `UDP passes in one direction only: ${direction} (${lastAnswer(echoMs)})`;
-  return `no datagram of the peer arrives (${lastGood(now, heardAt)}): UDP between the two hosts is blocked, or its datapath is down`;
+  if (direction !== "") return `UDP works in only one direction: ${direction} (${lastAnswer(echoMs)})`;
+  return `no datagrams are arriving from the peer (${lastGood(now, heardAt)}): UDP is blocked between the two hosts, or the peer's datapath is down`;
 }
 
 function relay(sources: CandidateSources, control: ControlPeer, via: PeerKey): Reasoned {
   const { peer, counters, sessions, refusal } = control;
-  if (!sources.tables.isUp) return { state: "down", why: "the datapath process of this host is not running" };
+  if (!sources.tables.isUp) return { state: "down", why: "the datapath process is not running on this host" };
   const hop = sources.peers.get(via);
   if (!hop) return { state: "unavailable", why: "the relay has left the mesh" };
   if (hop.relays === false) return { state: "unavailable", why: "the host does not relay (launched with --relay off)" };
   if (!hop.liveness.alive)
-    return { state: "down", why: `the relay does not answer probes (${lastGood(sources.now, hop.liveness.heardAt)})` };
+    return {
+      state: "down",
+      why: `the relay is not responding to probes (${lastGood(sources.now, hop.liveness.heardAt)})`,
+    };
   if (!sessions.current && refusal) return { state: "down", why: refusal };
-  if (!sessions.current) return { state: "idle", why: "the relay answers, and there is no session with the peer yet" };
+  if (!sessions.current)
+    return { state: "idle", why: "the relay is responding, but there is no session with the peer yet" };
   const relays = counters?.paths.filter(({ kind }) => kind === "relay") ?? [];
   const path = relays.find(({ relay }) => relay === hop.peer.shortId);
   // Measurements from before a failure are out of date.
@@ -277,22 +289,22 @@ function relay(sources: CandidateSources, control: ControlPeer, via: PeerKey): R
   }
   // Blame this relay only if another relay works, because the peer may be unreachable through all relays.
   if (isCut && relays.some(({ state }) => state === "alive"))
-    return { state: "down", why: "the relay answers, and the peer does not answer through it" };
+    return { state: "down", why: "the relay is responding, but the peer is not reachable through it" };
   const preferred = counters?.hop === peer.shortId ? "the direct path" : "another path";
   if (!counters || !measured)
-    return { state: "ready", why: `the relay answers; ${preferred} is preferred`, ...numbers };
-  const why = `the peer answers through it, ${measure(measured)}; ${verdictText(measured, counters)}`;
+    return { state: "ready", why: `the relay is responding; ${preferred} is preferred`, ...numbers };
+  const why = `the peer is reachable through it, ${measure(measured)}; ${verdictText(measured, counters)}`;
   return { state: "ready", why, ...numbers };
 }
 
 function measure({ rttMicros, load }: PathCounters): string {
-  return `round trip ${(rttMicros / 1_000).toFixed(1)} ms, its load ${Math.round((100 * load) / 255)} %`;
+  return `round trip ${(rttMicros / 1_000).toFixed(1)} ms, relay load ${Math.round((100 * load) / 255)} %`;
 }
 
 function lastGood(now: Millis, heardAt: Millis | undefined): string {
-  return heardAt === undefined ? "never heard" : `last good ${Math.round((now - heardAt) / 1_000)} s ago`;
+  return heardAt === undefined ? "never seen" : `last seen ${Math.round((now - heardAt) / 1_000)} s ago`;
 }
 
 function lastAnswer(echoMs: number | undefined): string {
-  return echoMs === undefined ? "never an answer" : `last answer ${Math.round(echoMs / 1_000)} s ago`;
+  return echoMs === undefined ? "no reply so far" : `last reply ${Math.round(echoMs / 1_000)} s ago`;
 }

@@ -15,7 +15,7 @@ export function verdictText(path: PathCounters, { paths }: PeerCounters): string
   const preference = inUse && preferenceText(inUse, path);
   switch (path.verdict) {
     case "down":
-      return "the peer has stopped answering on it";
+      return "the peer has stopped responding on this path";
     case "lossy":
       return `it has lost ${lossText(path)} in the last minute, more than the path in use`;
     case "loaded":
@@ -23,9 +23,9 @@ export function verdictText(path: PathCounters, { paths }: PeerCounters): string
     case "challenging":
       return "it seems better than the path in use, and is being measured";
     case "held-down":
-      return "it seems better, but the traffic left it a short while ago";
+      return "it seems better, but traffic was recently moved off it";
     case "own-traffic":
-      return "it only seems better: this host's own traffic fills the path in use, and a move did not help";
+      return "it only seems better because this host's own traffic is saturating the path in use; switching did not help";
     case "slower":
       return preference ?? "it is slower than the path in use";
     // The packet thread does not measure a path that could not beat the path in use even in the best case.
@@ -47,9 +47,9 @@ function preferenceText(inUse: PathCounters, other: PathCounters): string | unde
 export function directReason(counters: PeerCounters | undefined): string | undefined {
   const others =
     counters?.paths.filter(({ verdict, endpoint }) => verdict !== "in-use" && endpoint !== undefined) ?? [];
-  if (counters?.isPrivate && counters.endpoint) return "the peer answers directly on a private network";
+  if (counters?.isPrivate && counters.endpoint) return "the peer is directly reachable on a private network";
   if (others.some(({ verdict }) => verdict === "lossy"))
-    return "the peer answers directly, with less loss than at another address";
+    return "the peer is directly reachable, with less packet loss than at another address";
   return undefined;
 }
 
@@ -58,7 +58,7 @@ export function detourReason({ paths }: PeerCounters): string {
   const direct = paths.filter(({ kind, state }) => kind !== "relay" && state === "alive");
   if (direct.some(({ verdict }) => verdict === "slower")) return "the direct path is clearly slower than the relay";
   const lossy = direct.find(({ lost }) => lost > 0);
-  if (lossy) return `the direct path loses ${lossText(lossy)}, clearly more than the relay`;
+  if (lossy) return `the direct path is losing ${lossText(lossy)}, clearly more than the relay`;
   return "the direct path was clearly worse than the relay, and is being measured again";
 }
 

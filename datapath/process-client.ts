@@ -67,7 +67,7 @@ export async function ensureProcess(options: ProcessOptions): Promise<{ readonly
     exit = error.message;
   });
   child.on("exit", (code, signal) => {
-    exit = `it ended with ${signal ?? `code ${code}`}`;
+    exit = `it exited with ${signal ?? `code ${code}`}`;
   });
   const pids = () => (child.pid === undefined ? [] : [child.pid]);
   const outcome = await whileProgressing({ pids, idleMsMax: startIdleMsMax }, async () =>
@@ -99,7 +99,7 @@ export async function stopProcess(socket: string): Promise<void> {
   for (const timer of timers) clearTimeout(timer);
   client.close();
   if (isGone) return;
-  const text = `cannot end the datapath process. Find it with ss -xlp src ${socket} and kill it, or reboot`;
+  const text = `cannot stop the datapath process. Find it with ss -xlp src ${socket} and kill it, or reboot`;
   throw new WeaveError("DATAPATH_NOT_STOPPED", text, { socket });
 }
 
@@ -221,7 +221,14 @@ export class ProcessClient {
     return new Promise((resolve, reject) => {
       const socket = connect(path);
       const refuse = (cause: Error) => {
-        reject(new WeaveError("DATAPATH_UNREACHABLE", `no datapath process serves ${path}`, { socket: path }, cause));
+        reject(
+          new WeaveError(
+            "DATAPATH_UNREACHABLE",
+            `no datapath process is listening on ${path}`,
+            { socket: path },
+            cause,
+          ),
+        );
       };
       socket.once("error", refuse);
       socket.once("connect", () => {

@@ -322,7 +322,7 @@ export class SessionControl {
   #closeReceived(peer: ControlPeer, close: Close): void {
     const session = peer.sessions.byRemoteIndex(close.index);
     if (session) this.#remove(peer.sessions.drop([session]));
-    else this.#drop(peer.peer.key, "close of no session");
+    else this.#drop(peer.peer.key, "close for an unknown session");
   }
 
   #closeIdle(peer: ControlPeer): void {

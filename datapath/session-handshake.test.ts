@@ -127,7 +127,7 @@ describe("a session's handshake", () => {
     const reply = decode(payload(give(b, payload(a.start(0, 1, offered, meshId)), 0, 2, meshId, offered)));
     if (!reply.ok || reply.value.kind !== "reply") throw new Error("no reply");
     const changed = { ...reply.value.reply, suite: "none" };
-    const why = "reply with another suite or a weak key";
+    const why = "reply with a different suite or a weak key";
     expect(a.replyReceived(1, changed, [...offered, "none"])).toEqual({ kind: "dropped", why });
     expect(a.replyReceived(1, reply.value.reply, ["nacl"]).kind).toBe("dropped");
   });
@@ -138,12 +138,12 @@ describe("a session's handshake", () => {
     if (first.kind !== "refused" || !first.payload) throw new Error(`not refused: ${first.kind}`);
     const refusal = first.payload;
     expect(first.theirs).toEqual(["aes-256-gcm"]);
-    expect(give(b, refusal)).toEqual({ kind: "dropped", why: "refusal of no init of ours" });
+    expect(give(b, refusal)).toEqual({ kind: "dropped", why: "refusal of an unknown init" });
     expect(a.inProgress).toBe(true);
     expect(give(a, refusal)).toEqual({ kind: "refused", payload: undefined, theirs: ["nacl"] });
     expect(a.inProgress).toBe(false);
     a.start(1_000, 3, ["aes-256-gcm"], meshId);
-    expect(give(a, refusal)).toEqual({ kind: "dropped", why: "refusal of no init of ours" });
+    expect(give(a, refusal)).toEqual({ kind: "dropped", why: "refusal of an unknown init" });
   });
 
   it("sends its init again with growing pauses, then gives it up", () => {

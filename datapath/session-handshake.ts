@@ -177,13 +177,13 @@ export class SessionHandshake {
   /** Handles the reply to our init. `suites` are those supported now, which a new datapath process may have changed. */
   replyReceived(initIndex: number, reply: SessionReply, suites: readonly DataSuite[]): HandshakeStep {
     const outgoing = this.#outgoing ?? this.#yielded;
-    if (!outgoing || outgoing.started.init.index !== initIndex) return dropped("reply to no init of ours");
+    if (!outgoing || outgoing.started.init.index !== initIndex) return dropped("reply to an unknown init");
     const keys = finishSession(this.#deps.crypto, this.#parties, outgoing.started, reply);
-    if (!keys) return dropped("reply with another suite or a weak key");
+    if (!keys) return dropped("reply with a different suite or a weak key");
     this.#yielded = undefined;
     this.#outgoing = undefined;
     const suite = suites.find((ours) => ours === reply.suite);
-    if (suite === undefined) return dropped("reply with a suite that we no longer take");
+    if (suite === undefined) return dropped("reply with a suite that we no longer accept");
     const theirSettings = decodeSettings(reply.settings);
     if (!theirSettings) return dropped("malformed settings");
     this.#theirSequence = Math.max(this.#theirSequence, reply.sequence);
@@ -194,7 +194,7 @@ export class SessionHandshake {
 
   refusalReceived({ initIndex, reason, suites, sequence }: Refusal): HandshakeStep {
     const outgoing = this.#outgoing;
-    if (!outgoing || outgoing.started.init.index !== initIndex) return dropped("refusal of no init of ours");
+    if (!outgoing || outgoing.started.init.index !== initIndex) return dropped("refusal of an unknown init");
     this.#outgoing = undefined;
     if (reason !== oldInit) return { kind: "refused", payload: undefined, theirs: suites };
     this.#ourSequence = Math.max(this.#ourSequence, sequence);

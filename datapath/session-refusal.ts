@@ -10,10 +10,10 @@ export const noCommonSuite = "no-common-suite";
  * Explains the refusal in a sentence that ends with its code, without a full stop. Both lists are ordered best first.
  */
 export function refusalText(ours: readonly string[], theirs: readonly string[]): string {
-  return `the hosts have no cipher in common: this one accepts ${listed(ours)} and the peer ${listed(theirs)}. On both, run \`weave set --cipher auto\` (${noCommonSuite})`;
+  return `the hosts have no cipher in common: this host accepts ${listed(ours)} and the peer accepts ${listed(theirs)}. On both hosts, run \`weave set --cipher auto\` (${noCommonSuite})`;
 }
 
 /** Joins suite names. They come from the network, so every character that a terminal could interpret is replaced. */
 function listed(suites: readonly string[]): string {
-  return suites.length === 0 ? "none that it can use" : suites.map((name) => name.replace(/[^\w-]/g, "?")).join(", ");
+  return suites.length === 0 ? "no usable cipher" : suites.map((name) => name.replace(/[^\w-]/g, "?")).join(", ");
 }

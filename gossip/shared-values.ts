@@ -496,24 +496,24 @@ const notAdmin: ValueRefusal = {
   kind: "refused",
   code: "NOT_AN_ADMIN",
   message:
-    "this host is not an admin of the mesh, so other hosts would refuse the change. Run the command on an admin. If none is left, run weave admin add first",
+    "this host is not an admin, so other hosts would reject the change. Run the command on an admin host. If there are no admins left, run weave admin add first",
 };
 const confined: ValueRefusal = {
   kind: "refused",
   code: "NETWORK_REFUSED",
   message:
-    "this host is confined to other networks, so other hosts would refuse the change. `weave host ls` lists them",
+    "this host is confined to other networks, so other hosts would reject the change. Run `weave host ls` to see which networks it can use",
 };
 const aboutStranger: ValueRefusal = {
   kind: "refused",
   code: "SHARED_VALUE_REFUSED",
-  message: "that host is not a member, so an approval would have no effect. `weave host ls` lists the members",
+  message: "that host is not a member, so an approval would have no effect. Run `weave host ls` to list the members",
 };
 const full: ValueRefusal = {
   kind: "refused",
   code: "SHARED_VALUES_FULL",
   message:
-    "other hosts accept no more names, labels and policies from this host. Remove some. If another host has too many, `weave status` names it",
+    "other hosts will not accept any more names, labels or policies from this host. Remove some. If a different host has too many, `weave status` shows which one",
 };
 
 /**

@@ -28,7 +28,7 @@ export async function netnsIdentity(path: string): Promise<NetnsIdentity> {
 }
 
 export function notANamespace(path: string): Error {
-  return hostError("HOST_NAMESPACE_INVALID", `${path} is not a network namespace, or its container has ended`, {
+  return hostError("HOST_NAMESPACE_INVALID", `${path} is not a network namespace, or its container has exited`, {
     path,
   });
 }

@@ -61,7 +61,7 @@ export async function run(command: string, args: readonly string[], options: Run
     child.kill("SIGKILL");
     return "";
   };
-  const deadline = setTimeout(() => stop(`took longer than ${timeoutMs} ms`), timeoutMs);
+  const deadline = setTimeout(() => stop(`timed out after ${timeoutMs} ms`), timeoutMs);
   const read = (stream: Readable) =>
     wholeText(stream.setEncoding("utf8"), outputBytesMax).catch((error: Error) => stop(`printed ${error.message}`));
   // Ignore a broken pipe. If a program exits without reading its input, its exit status decides about success.
@@ -72,7 +72,7 @@ export async function run(command: string, args: readonly string[], options: Run
     read(child.stderr),
   ]);
   clearTimeout(deadline);
-  if (status === null) stopped ??= `ended by ${signal}`;
+  if (status === null) stopped ??= `killed by ${signal}`;
   if (stopped === undefined && acceptStatus.includes(status)) return { status, stdout, stderr };
   const said = stderr.trim().slice(0, stderrCharactersShown);
   const facts = { command: [command, ...args].join(" "), status: stopped ? undefined : status, stderr: said };
@@ -173,7 +173,7 @@ export function runResident(
   child.once("error", (error) => {
     failure = error.message;
   });
-  child.once("close", (status, signal) => onEnd(failure ?? `ended with ${signal ?? `status ${status}`}`));
+  child.once("close", (status, signal) => onEnd(failure ?? `exited with ${signal ?? `status ${status}`}`));
   child.stdin.on("error", () => ignoreError("exit-status-reports-closed-stdin"));
   // Let this process end while the child runs. Callers that wait for an answer have their own timers.
   child.unref();

@@ -38,15 +38,18 @@ export function choosableCount(ranges: readonly Range[], subnet: Cidr): number {
 /** Returns the reason why no address can be allocated in `subnet`, or undefined if it is a valid subnet of `range`. */
 export function wrongSubnet(subnet: Cidr, range: Cidr): AddressRefusal | undefined {
   if (networkOf(subnet) !== subnet.address) {
-    return addressRefusal("IPAM_SUBNET_INVALID", `${formatCidr(subnet)} has host bits: use its network address`);
+    return addressRefusal("IPAM_SUBNET_INVALID", `${formatCidr(subnet)} has host bits set; use its network address`);
   }
   if (subnet.prefixLength > 30) {
-    return addressRefusal("IPAM_SUBNET_TOO_SMALL", `${formatCidr(subnet)} has no address to give: use /30 or larger`);
+    return addressRefusal(
+      "IPAM_SUBNET_TOO_SMALL",
+      `${formatCidr(subnet)} has no assignable addresses; use /30 or larger`,
+    );
   }
   if (!covers(rangeOfCidr(range), rangeOfCidr(subnet))) {
     return addressRefusal(
       "IPAM_OUT_OF_RANGE",
-      `${formatCidr(subnet)} is not inside the allocation range ${formatCidr(range)}: ask for a subnet of it`,
+      `${formatCidr(subnet)} is not inside the allocation range ${formatCidr(range)}; choose a subnet within that range`,
     );
   }
   return undefined;
@@ -68,7 +71,7 @@ export function wrongAddress(address: Cidr): AddressRefusal | undefined {
 export function inUse(address: Ipv4, holder: string): AddressRefusal {
   return addressRefusal(
     "IPAM_ADDRESS_IN_USE",
-    `${formatIpv4(address)} is held by ${holder}: release it there first, or ask for another`,
+    `${formatIpv4(address)} is in use by ${holder}; release it there first, or request a different address`,
   );
 }
 
@@ -90,12 +93,12 @@ export function outsideNetworks(
   if (mayOwn(usableRanges(terms, enclosing), rangeOfCidr(wanted))) return undefined;
   return addressRefusal(
     "NETWORK_REFUSED",
-    `cannot use addresses of ${formatCidr(wanted)}: ${confinementText(terms.networks ?? [])}`,
+    `cannot use addresses in ${formatCidr(wanted)}: ${confinementText(terms.networks ?? [])}`,
   );
 }
 
 /** The error message of a confined host that refuses another network. */
 export function confinementText(networks: readonly { readonly name: string }[]): string {
   const names = networks.map(({ name }) => name).join(", ") || "no network";
-  return `this host is confined to ${names}. Pass one of these networks to --network. Other networks need \`weave host confine\` on an admin, and \`weave network accept\` here if \`weave status\` shows a limit`;
+  return `this host is confined to ${names}. Pass one of these networks to --network. To use other networks, run \`weave host confine\` on an admin host. If \`weave status\` shows a limit, also run \`weave network accept\` here`;
 }

@@ -62,7 +62,7 @@ type AllocateRequest = Extract<IpamRequest, { readonly kind: "allocate" }>;
 type ClaimRequest = Extract<IpamRequest, { readonly kind: "claim" }>;
 type Denial = Extract<SearchOutcome, { readonly kind: "denied" }>;
 
-const remedy = "reconnect the host, or remove it for good with weave host rm --now and its id";
+const remedy = "reconnect the host, or remove it permanently by passing its id to weave host rm --now";
 
 type AddressRequest = Exclude<IpamRequest, { readonly kind: "leave" }>;
 
@@ -129,7 +129,10 @@ export class Allocator {
   add(request: number, body: AddressRequest): void {
     if (this.#pending.size >= pendingMax) {
       this.#outbox.event("warn", "requests-full", { limit: pendingMax });
-      this.#outbox.reply(request, addressRefusal("IPAM_BUSY", `${pendingMax} requests wait already: try again later`));
+      this.#outbox.reply(
+        request,
+        addressRefusal("IPAM_BUSY", `${pendingMax} requests are already waiting; try again later`),
+      );
       return;
     }
     this.#pending.set(request, body);
@@ -252,7 +255,7 @@ export class Allocator {
     if (hasEnough || !isRoomy || this.#terms.ephemeralSeconds !== undefined) return { ok: true, done: true };
     const block = this.#emptiestBlock(windows, moment.present);
     if (block === undefined)
-      return addressRefusal("IPAM_NO_SPACE", `no reachable host has space in ${formatCidr(subnet)}`);
+      return addressRefusal("IPAM_NO_SPACE", `no reachable host has free addresses in ${formatCidr(subnet)}`);
     return this.#failure(this.#search(moment, block), subnet);
   }
 
@@ -345,32 +348,32 @@ export class Allocator {
   #cannotBeHad(address: Ipv4, { absent, silent }: Denial): AddressRefusal {
     const [owner] = [...absent, ...silent];
     if (owner === undefined) {
-      const text = `the owner of ${formatIpv4(address)} cannot give it now: ask for another, or try again`;
+      const text = `the host that owns ${formatIpv4(address)} cannot hand it over right now; request a different address, or try again`;
       return addressRefusal("IPAM_NO_SPACE", text);
     }
     return addressRefusal(
       "IPAM_UNREACHABLE_OWNERS",
-      `${formatIpv4(address)} belongs to ${this.#options.nameOf(owner)}, which ${absent.length > 0 ? "is not reachable" : "does not answer"}: ${remedy}`,
+      `${formatIpv4(address)} belongs to ${this.#options.nameOf(owner)}, which ${absent.length > 0 ? "is not reachable" : "is not responding"}; ${remedy}`,
     );
   }
 
   #exhausted(subnet: Cidr, { absent, silent }: Denial): AddressRefusal {
-    const where = `no free address is left in ${formatCidr(subnet)}`;
+    const where = `no free addresses are left in ${formatCidr(subnet)}`;
     const missing = [...new Set([...absent, ...silent])];
     if (missing.length === 0) {
       return addressRefusal(
         "IPAM_NO_SPACE",
-        `${where}: release some (they are quarantined for 60 s), or ask in another subnet`,
+        `${where}; release some (released addresses are quarantined for 60 s), or use a different subnet`,
       );
     }
     const named = missing.slice(0, namedMax).map((key) => this.#options.nameOf(key));
     if (missing.length > namedMax) named.push(`${missing.length - namedMax} more`);
-    let state = "cannot be asked";
-    if (absent.length === 0) state = "do not answer";
+    let state = "are unreachable or not responding";
+    if (absent.length === 0) state = "are not responding";
     else if (silent.length === 0) state = "are not reachable";
     return addressRefusal(
       "IPAM_UNREACHABLE_OWNERS",
-      `${where} on the peers that answer; some may be on peers that ${state}: ${named.join(", ")}: ${remedy}`,
+      `${where} on the hosts that responded. Some may be free on hosts that ${state} (${named.join(", ")}); ${remedy}`,
     );
   }
 
@@ -475,5 +478,5 @@ export function usedByOwner(
 
 const hasLeft: AddressRefusal = addressRefusal(
   "IPAM_LEFT",
-  "this router has left the mesh and handed its addresses over",
+  "this host has left the mesh and handed over its addresses",
 );

@@ -104,7 +104,7 @@ describe("no address is left", () => {
   }, () => {
     const world = meshOf(6);
     const full = fill(world, 0);
-    expect(refusedWith(full)).toMatch(/^IPAM_NO_SPACE no free address is left in 10\.9\.0\.0\/24: release some/);
+    expect(refusedWith(full)).toMatch(/^IPAM_NO_SPACE no free addresses are left in 10\.9\.0\.0\/24; release some/);
     expect(full.ms).toBeLessThan(1_000);
     expect(world.node(0).ipam?.status().allocations.length).toBe(254);
     // No record shows that they are quarantined, so all hosts have to be asked.
@@ -161,7 +161,7 @@ describe("no address is left", () => {
     world.runFor(200);
     const full = fill(world, 0);
     expect(refusedWith(full)).toMatch(
-      /^IPAM_UNREACHABLE_OWNERS .* on peers that are not reachable: h[34], h[34]\b.*weave host rm/,
+      /^IPAM_UNREACHABLE_OWNERS .* on hosts that are not reachable \(h[34], h[34]\b.*weave host rm/,
     );
     expect(full.ms).toBeLessThan(1_000);
     // Both of this side gave all that they had.
@@ -199,10 +199,10 @@ describe("an exact address", () => {
     const world = meshOf(2);
     expect(claim(world, 0, "web", "10.9.0.200").reply.ok).toBe(true);
     expect(refusedWith(claim(world, 0, "db", "10.9.0.200"))).toMatch(
-      /^IPAM_ADDRESS_IN_USE 10\.9\.0\.200 is held by container web \(eth0\) on this host/,
+      /^IPAM_ADDRESS_IN_USE 10\.9\.0\.200 is in use by container web \(eth0\) on this host/,
     );
     expect(refusedWith(claim(world, 1, "db", "10.9.0.200"))).toMatch(
-      /^IPAM_ADDRESS_IN_USE 10\.9\.0\.200 is held by container web \(eth0\) on h1/,
+      /^IPAM_ADDRESS_IN_USE 10\.9\.0\.200 is in use by container web \(eth0\) on h1/,
     );
   });
 

@@ -47,7 +47,7 @@ export class ApiServer {
    */
   async call<T>(method: Method, path: string, body?: object, charactersMax = answerCharactersMax): Promise<T> {
     const signal = AbortSignal.timeout(this.#callMs);
-    const tooLong = () => kubeError("KUBE_ANSWER_TOO_LONG", "the answer is too long", { path });
+    const tooLong = () => kubeError("KUBE_ANSWER_TOO_LONG", "the response is too long", { path });
     return parsed<T>(await wholeText(this.#read({ method, path, body, signal }), charactersMax, tooLong), path);
   }
 
@@ -78,7 +78,7 @@ export class ApiServer {
       throw apiServerError(status, messageIn(text) ?? text.slice(0, 200), path);
     } catch (error) {
       if (error instanceof WeaveError) throw error;
-      const why = call.signal.aborted ? "no answer in time" : (error as Error).message;
+      const why = call.signal.aborted ? "request timed out" : (error as Error).message;
       throw kubeError("KUBE_UNREACHABLE", `the API server ${this.#access.url}: ${why}`, { path }, error);
     }
   }
@@ -128,6 +128,6 @@ function parsed<T>(text: string, path: string): T {
   try {
     return JSON.parse(text) as T;
   } catch (cause) {
-    throw kubeError("KUBE_ANSWER_INVALID", `the API server's answer to ${path} is not valid JSON`, { path }, cause);
+    throw kubeError("KUBE_ANSWER_INVALID", `the API server's response to ${path} is not valid JSON`, { path }, cause);
   }
 }

@@ -45,7 +45,7 @@ export class AgentBesideHost {
 
   /** Answers kubelet's readiness probe. Returns the problem, or "" if the node accepts pods and forwards packets. */
   async ready(): Promise<string> {
-    return this.#running ? whyNoPackets(this.#options.router, this.#running.agent) : "the agent does not work";
+    return this.#running ? whyNoPackets(this.#options.router, this.#running.agent) : "the agent is not running";
   }
 
   /**

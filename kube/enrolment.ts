@@ -30,7 +30,7 @@ export async function enrol(parts: Parts): Promise<Progress> {
   // were ever admitted.
   const members = excluded === null || parts.isBesideHost ? [] : (await router.call("GET /v1/members")).members;
   if (members.some((member) => member.key === key && member.state === "removed")) {
-    say("warn", "router-reset", { key, reason: "its key was ejected" });
+    say("warn", "router-reset", { key, reason: "its key was removed from the mesh" });
     await router.call("POST /v1/leave", { force: true });
     return "settled";
   }

@@ -30,7 +30,7 @@ export function kubeError(
 }
 
 export function unwritable(directory: string, cause: unknown): WeaveError {
-  const message = `cannot install the CNI files in ${directory}: ${(cause as Error).message}. Check that the folder is writable and its disk is not full`;
+  const message = `cannot install the CNI files in ${directory}: ${(cause as Error).message}. Check that the directory is writable and its disk is not full`;
   return kubeError("KUBE_DIRECTORY_UNWRITABLE", message, { directory }, cause);
 }
 
@@ -38,5 +38,9 @@ export function unwritable(directory: string, cause: unknown): WeaveError {
 export function apiServerError(status: number, message: string, path: string): WeaveError {
   if (status === 409) return kubeError("KUBE_CONFLICT", message, { path });
   if (status === 410) return kubeError("KUBE_VERSION_GONE", message, { path });
-  return kubeError("KUBE_REFUSED", `the API server refuses ${path} with ${status}: ${message}`, { path, status });
+  return kubeError(
+    "KUBE_REFUSED",
+    `the API server rejected the request for ${path} with status ${status}: ${message}`,
+    { path, status },
+  );
 }

@@ -142,7 +142,7 @@ export class NodeNetwork {
       this.#parts.say("info", "cni-configuration-placed", { file });
       if (missing.includes("portmap"))
         this.#parts.say("warn", "host-ports-ignored", {
-          reason: `install the CNI plugin portmap, then delete ${file}`,
+          reason: `install the portmap CNI plugin, then delete ${file}`,
         });
       return "";
     } catch (error) {
@@ -205,7 +205,7 @@ export class NodeNetwork {
       say("warn", "node-addresses-omitted", {
         reason: `policies on other nodes know only ${meshAddressesMax} of this node's ${own.length} addresses on the mesh. Remove some with weave hide`,
       });
-    const message = this.#works ? "packets pass between containers" : this.#problem;
+    const message = this.#works ? "the pod network is working" : this.#problem;
     await server.call("PATCH", `/api/v1/nodes/${node}/status`, {
       metadata: { annotations: { [meshAddresses]: mesh.join() } },
       status: { conditions: [networkConditionOf(status, reason, message)] },

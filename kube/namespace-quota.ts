@@ -115,7 +115,7 @@ export class PolicyQuota {
     if (excess.size > 0) {
       const policyTypes = [...new Set(replaced.flatMap(({ kept }) => kept.types))].sort();
       wanted.set(standInId, { metadata, spec: { podSelector: {}, policyTypes } });
-      const reason = `its NetworkPolicies are too large, so the rules of ${listed(excess)} allow nothing, and all its pods are isolated. Use fewer or smaller policies`;
+      const reason = `its NetworkPolicies are too large, so the rules in ${listed(excess)} allow nothing, and all its pods are isolated. Use fewer or smaller policies`;
       this.#report({ namespace, reason });
     }
     for (const [name, object] of wanted) this.#sent.set({ name, object });

@@ -53,7 +53,7 @@ test("a port that is taken is an error with a remedy", async () => {
   const { server, port } = await listening();
   onTestFinished(() => void server.close());
   const serving = serveProbes(port, { ready: async () => "", live: async () => {} }, new AbortController().signal);
-  await expect(serving).rejects.toThrow("Stop the program that ss -ltnp names");
+  await expect(serving).rejects.toThrow("Find the program that is using the port with ss -ltnp and stop it");
 });
 
 test("a local user's idle connections do not fail a probe, and the oldest are closed", async () => {

@@ -38,7 +38,7 @@ export async function serveProbes(port: number, probes: HealthProbes, signal: Ab
     answer(socket, checks);
   });
   await listenAt(server, { host: "127.0.0.1", port }).catch((cause: Error) => {
-    const text = `cannot answer kubelet's probes at 127.0.0.1:${port}: ${cause.message}. Stop the program that ss -ltnp names`;
+    const text = `cannot serve kubelet probes on 127.0.0.1:${port}: ${cause.message}. Find the program that is using the port with ss -ltnp and stop it`;
     throw kubeError("KUBE_CONFIG_INVALID", text, {}, cause);
   });
   signal.addEventListener("abort", () => {

@@ -22,7 +22,7 @@ export function accessOfPod(environment: Readonly<Record<string, string | undefi
   if (!server || !URL.canParse(server))
     throw kubeError(
       "KUBE_CONFIG_INVALID",
-      "not running in a Kubernetes pod: give the API server's address in WEAVE_KUBE_SERVER",
+      "not running in a Kubernetes pod; set WEAVE_KUBE_SERVER to the API server's address",
     );
   return {
     url: server,

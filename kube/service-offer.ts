@@ -39,13 +39,13 @@ async function addressesOf({ server, apiServiceAddress = "" }: Parts) {
   if (ranges.length > serviceRangesMax)
     throw kubeError(
       "KUBE_CONFIG_INVALID",
-      `cannot offer the Services: the cluster has ${ranges.length} IPv4 Service ranges, and the limit is ${serviceRangesMax}. Replace some ServiceCIDRs with a larger one`,
+      `cannot offer the Services: the cluster has ${ranges.length} IPv4 Service ranges, but the limit is ${serviceRangesMax}. Replace some ServiceCIDRs with a larger one`,
     );
   const first = ranges.find(has(apiServiceAddress)) ?? ranges[0];
   if (first === undefined)
     throw kubeError(
       "KUBE_CONFIG_INVALID",
-      `cannot offer the Services: they need an IPv4 range, and before Kubernetes 1.33 one within ${usualServiceRanges.join(" or ")}`,
+      `cannot offer the Services: they need an IPv4 range, which before Kubernetes 1.33 must be within ${usualServiceRanges.join(" or ")}`,
     );
   // Kubelet writes the cluster's DNS server into this pod's resolv.conf. Skip a node-local DNS cache, whose address is
   // outside the Service ranges.

@@ -56,7 +56,7 @@ export function rangeRefusal(
   // The chart's range must be the mesh's. If kube-proxy expects another pod range, it masquerades the clients of
   // Services, and policies cannot see them.
   if (hit === undefined && invited !== undefined && ipam.range === null && router.configuredRange !== invited)
-    return `the chart's range ${router.configuredRange} is not the mesh's range ${invited}. ${runUpgrade} with --set options.ipalloc-range=${invited}, and give kube-proxy the same (k3s: --cluster-cidr=${invited}; kubeadm: --pod-network-cidr=${invited})`;
+    return `the chart's range ${router.configuredRange} does not match the mesh's range ${invited}. ${runUpgrade} with --set options.ipalloc-range=${invited}, and give kube-proxy the same range (k3s: --cluster-cidr=${invited}; kubeadm: --pod-network-cidr=${invited})`;
   if (hit === undefined) return "";
   const taken = [...services, ...underlay];
   // If weave is the secondary network, the primary pod network probably uses one of the usual pod ranges.
@@ -68,12 +68,12 @@ export function rangeRefusal(
     );
     const flags = (pods: string) =>
       `${isSecondary ? "" : `--${pods}=${range} `}--service-cidr=${spare ?? "ANOTHER-RANGE"}`;
-    return `the mesh's range ${range} overlaps the cluster's Services at ${hit}. Neither can change. Create the cluster again (k3s server ${flags("cluster-cidr")}; kubeadm init ${flags("pod-network-cidr")}), or the mesh (weave launch --ipalloc-range ${free})`;
+    return `the mesh's range ${range} overlaps the cluster's Services at ${hit}. Neither range can be changed. Recreate either the cluster (k3s server ${flags("cluster-cidr")}; kubeadm init ${flags("pod-network-cidr")}) or the mesh (weave launch --ipalloc-range ${free})`;
   }
   const remedy =
     ipam.range === null
       ? runUpgrade
-      : "A mesh cannot change its range. Delete that ServiceCIDR, or remove weave and install it again";
+      : "A mesh's range cannot be changed. Delete that ServiceCIDR, or uninstall weave and reinstall it";
   return `the range ${range} overlaps the cluster's Services at ${hit}. ${remedy} with --set options.ipalloc-range=${free} (without Helm: in the ConfigMap weave-config)`;
 }
 

@@ -284,7 +284,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
         this.#outputs.push(event("error", "twin-seen", { peer, addresses: addresses.join(" ") }));
         this.#count("twin-seen");
       },
-      fenced: (addresses) => this.#twinSeen(addresses, "a neighbour met both hosts"),
+      fenced: (addresses) => this.#twinSeen(addresses, "a neighbour saw both hosts"),
     };
   }
 
@@ -303,7 +303,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
       emit: (output: MeshOutput) => void this.#outputs.push(output),
       count: (what: string) => this.#count(what),
       fence: this.#fence,
-      twinHeard: () => this.#twinSeen([], "the other host keeps replacing this host's record"),
+      twinHeard: () => this.#twinSeen([], "the other host keeps overwriting this host's record"),
     };
     return new KnownMesh(deps, this.#options, this.#neighbours.active);
   }
@@ -446,7 +446,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     const refusal = this.#admission.whyRefuse(remote, hello);
     if (refusal?.code === "cloned-identity") {
       const ends = [connection.localEndpoint, connection.remoteEndpoint].filter((end) => end !== undefined);
-      this.#twinSeen(ends.map(formatEndpoint), "the two hosts met");
+      this.#twinSeen(ends.map(formatEndpoint), "the two hosts connected to each other");
     }
     if (refusal) return refusal;
     if (!this.#limit.isFullFor(connection, remote.key)) return undefined;
@@ -490,7 +490,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     } else {
       // The peer counts as disconnected so that TCP is still dialled: this connection over datagrams may have replaced
       // a dead TCP connection.
-      this.#maker.disconnected(this.#now, peer, { code: "lost", message: "TCP does not answer", byRemote: false });
+      this.#maker.disconnected(this.#now, peer, { code: "lost", message: "no response over TCP", byRemote: false });
     }
     this.#outputs.push({ kind: "neighbour-up", peer, endpoint: remoteEndpoint });
     const facts = { peer, name: this.#deps.nameOf(peer), address, outbound };

@@ -179,7 +179,7 @@ describe("TLS", () => {
     tcp.execute({ kind: "dial", connection: 1, endpoint: { host: "127.0.0.1", port } });
     await until(() => inputs.length === 2);
     server.close();
-    expect(inputs[1]).toMatchObject({ kind: "closed", reason: expect.stringContaining("not from a router") });
+    expect(inputs[1]).toMatchObject({ kind: "closed", reason: expect.stringContaining("did not come from a router") });
   });
 });
 

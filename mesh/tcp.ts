@@ -351,7 +351,7 @@ export class TcpTransport {
     // of this event loop iteration.
     socket.once("close", () =>
       setImmediate(() => {
-        const failure = held.failure ?? { reason: "closed by the other end" };
+        const failure = held.failure ?? { reason: "closed by the peer" };
         if (this.#held.delete(connection)) this.#onInput({ kind: "closed", connection, ...failure });
       }),
     );

@@ -110,7 +110,7 @@ export class HostTls {
     secured.on("error", (error) => {
       const code = codeOf(error);
       if (isSecured || !code.startsWith("ERR_SSL_")) events.failed(code);
-      else if (code === wrongProofError) events.failed("the peer refuses this host's proof", "wrong-password");
+      else if (code === wrongProofError) events.failed("the peer rejected this host's proof", "wrong-password");
       else events.failed(notARouter(code));
       secured.destroy();
     });
@@ -134,12 +134,12 @@ export class HostTls {
         hasProof = verdict === "right";
         if (verdict === "right") this.#server.emit("connection", stream);
         else socket.write(alerts[verdict], () => socket.destroy());
-        if (verdict === "wrong") events.failed("the proof in the ClientHello is wrong", "wrong-password");
+        if (verdict === "wrong") events.failed("the proof in the ClientHello is invalid", "wrong-password");
         return hasProof;
       },
       refused: (reason) => {
         // Scanners visit each public port all day, so only clients with the proof are worth a warning.
-        events.failed(`the peer's TLS is refused: ${reason}`, hasProof ? "malformed" : undefined);
+        events.failed(`rejected the peer's TLS handshake: ${reason}`, hasProof ? "malformed" : undefined);
         destroyAfterDelivery(socket);
       },
       delivering: (deliver) => {
@@ -176,7 +176,7 @@ function codeOf(error: NodeJS.ErrnoException): string {
 
 /** Words the error for a server that is not a router. `detail` is OpenSSL's error code or the filter's reason. */
 function notARouter(detail: string): string {
-  return `the answer is not from a router, but perhaps from a web server or a proxy that inspects TLS (${detail})`;
+  return `the response did not come from a router; it may be from a web server or a TLS-inspecting proxy (${detail})`;
 }
 
 /** Reads a finished handshake. Returns undefined if the peer proved no Ed25519 key. */

@@ -40,11 +40,11 @@ function answering(text: string): Server {
 }
 
 test.each([
-  ["HTTP/1.1 403 No\r\n\r\n", /^tunnel-refused: the proxy .* forbids localhost:\d+ \(403 Forbidden\)/],
+  ["HTTP/1.1 403 No\r\n\r\n", /^tunnel-refused: the proxy .* denied access to localhost:\d+ \(403 Forbidden\)/],
   ["HTTP/1.0 407 No\r\n\r\n", /^tunnel-refused: .* requires a password/],
   ["HTTP/1.1 503 No\r\n\r\n", /^tunnel-failed: the proxy .* cannot reach localhost/],
   ["HTTP/1.1 200 OK\r\n\r\n", /^open$/],
-  ["SSH-2.0-OpenSSH\r\n", /^tunnel-failed: .* the answer is not HTTP/],
+  ["SSH-2.0-OpenSSH\r\n", /^tunnel-failed: .* the response is not HTTP/],
   ["", /^tunnel-failed: .* did not open a tunnel: the connection was closed/],
 ])("a proxy answers %j", async (answer, sentence) => {
   expect(await outcome(answering(answer), "proxy")).toMatch(sentence);
@@ -52,12 +52,12 @@ test.each([
 
 test("a proxy is down, or an https:// proxy has no TLS", async () => {
   expect(await outcome(createServer(), "dead proxy")).toMatch(/cannot reach the proxy .* was refused/);
-  expect(await outcome(answering("HTTP/1.1 400 No\r\n\r\n"), "https proxy")).toContain("the answer is not TLS");
+  expect(await outcome(answering("HTTP/1.1 400 No\r\n\r\n"), "https proxy")).toContain("the response is not TLS");
 });
 
 test.each([
   ["open", trusted, "localhost", 1],
-  ["is for another name (DNS:www.example.com)", trusted, "www.example.com", 1],
+  ["is for a different name (DNS:www.example.com)", trusted, "www.example.com", 1],
   ["has expired", trusted, "localhost", -1],
   ["is not trusted", unknown, "localhost", 1],
 ])("the certificate of an https:// proxy: %s", async (sentence, directory, name, days) => {

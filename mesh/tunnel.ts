@@ -24,7 +24,7 @@ const stepMs = 15_000;
 /** The time limit for connecting to each address of a name, except the last address. */
 const attemptMs = 6_000;
 const noProxy = "; if this network needs a proxy, set HTTPS_PROXY and run weave set --proxy env";
-const formerProxy = "; if this network needs no proxy, run weave set --proxy off";
+const formerProxy = "; if this network does not need a proxy, run weave set --proxy off";
 
 /**
  * A tunnel failed. The message is one sentence for the user. It never quotes the proxy, which might echo a password.
@@ -89,7 +89,7 @@ async function connectToAny(
   egress: Egress,
 ): Promise<Socket> {
   const [address, ...others] = addresses;
-  if (address === undefined) throw Object.assign(new Error("the name has no address"), { code: "ENOTFOUND" });
+  if (address === undefined) throw Object.assign(new Error("the name does not resolve"), { code: "ENOTFOUND" });
   signal.throwIfAborted();
   const host = egress.translation?.outgoing(address) ?? address;
   const socket = addAbortSignal(signal, egress.socketFor(host).setNoDelay(true).connect({ host, port }));
@@ -132,12 +132,12 @@ function refusalOf(status: number, target: DialTarget, { credentials }: HttpProx
   const answer = `${status} ${STATUS_CODES[status] ?? "unknown status"}`;
   const place = formatEndpoint(target);
   if (status === 407) {
-    const what = credentials ? "refuses the user name or password" : "requires a password";
+    const what = credentials ? "rejected the username or password" : "requires a password";
     const remedy = "HTTPS_PROXY=http://USER:PASSWORD@HOST:PORT weave set --proxy env";
     return new TunnelError("tunnel-refused", `${label} ${what} (407); run ${remedy}`);
   }
   if (status >= 500) return new TunnelError("tunnel-failed", `${label} cannot reach ${place} (${answer})`);
-  const forbids = `${label} forbids ${place} (${answer})`;
+  const forbids = `${label} denied access to ${place} (${answer})`;
   if (target.tls) return new TunnelError("tunnel-refused", `${forbids}; ask its operator to allow it`);
   // This is not the permanent `tunnel-refused`, because the direct dial to the target may succeed next time.
   return new TunnelError("tunnel-failed", `${forbids}; most proxies need tls://NAME:443`);
@@ -155,7 +155,7 @@ async function secure(socket: Socket, host: string, label: string): Promise<Sock
   await once(secured, "secureConnect", inTime()).catch((error) => {
     if (!secured.authorizationError)
       throw new TunnelError("tunnel-failed", `TLS with ${label} failed: ${causeOf(error)}`);
-    throw new TunnelError("tunnel-refused", `the certificate of ${label} ${certificateFault(error)}`);
+    throw new TunnelError("tunnel-refused", `the certificate presented by ${label} ${certificateFault(error)}`);
   });
   return secured;
 }
@@ -163,13 +163,13 @@ async function secure(socket: Socket, host: string, label: string): Promise<Sock
 function certificateFault(error: NodeJS.ErrnoException & { cert?: { subjectaltname?: string } }): string {
   switch (error.code ?? "") {
     case "ERR_TLS_CERT_ALTNAME_INVALID":
-      return `is for another name (${error.cert?.subjectaltname?.slice(0, 80) ?? "it lists none"})`;
+      return `is for a different name (${error.cert?.subjectaltname?.slice(0, 80) ?? "no names listed"})`;
     case "CERT_HAS_EXPIRED":
       return "has expired; renew it, or correct this host's clock";
     case "CERT_NOT_YET_VALID":
       return "is not valid yet; correct this host's clock";
     default:
-      return `is not trusted (${error.code}); serve the full chain, or add its CA to this host's store, then run weave restart`;
+      return `is not trusted (${error.code}); serve the full chain, or add its CA to this host's trust store, then run weave restart`;
   }
 }
 
@@ -178,17 +178,17 @@ function inTime(): { readonly signal: AbortSignal } {
 }
 
 const causes: Readonly<Record<string, string>> = {
-  ABORT_ERR: `no answer within ${stepMs / 1_000} s`,
+  ABORT_ERR: `no response within ${stepMs / 1_000} s`,
   ECONNREFUSED: "the connection was refused",
   ECONNRESET: "the connection was closed",
-  EHOSTUNREACH: "no route leads there",
-  ENETUNREACH: "no route leads there",
-  ENOTFOUND: "the name has no address",
-  EAI_AGAIN: "no DNS server answers",
-  ERR_SSL_WRONG_VERSION_NUMBER: "the answer is not TLS",
-  ERR_SSL_PACKET_LENGTH_TOO_LONG: "the answer is not TLS",
+  EHOSTUNREACH: "no route to host",
+  ENETUNREACH: "no route to host",
+  ENOTFOUND: "the name does not resolve",
+  EAI_AGAIN: "no DNS server responded",
+  ERR_SSL_WRONG_VERSION_NUMBER: "the response is not TLS",
+  ERR_SSL_PACKET_LENGTH_TOO_LONG: "the response is not TLS",
 };
 
 function causeOf({ code = "unknown error" }: NodeJS.ErrnoException): string {
-  return code.startsWith("HPE_") ? "the answer is not HTTP" : (causes[code] ?? code);
+  return code.startsWith("HPE_") ? "the response is not HTTP" : (causes[code] ?? code);
 }

@@ -106,7 +106,7 @@ export class Drive<Status> implements Activity {
     if (this.#ended) throw endingError();
     if (signal?.aborted === true) throw goneError();
     if (this.#waiting.size >= requestsMax)
-      throw apiError("API_TOO_MANY_REQUESTS", `${requestsMax} requests wait already; try again later`, {
+      throw apiError("API_TOO_MANY_REQUESTS", `${requestsMax} requests are already waiting; try again later`, {
         limit: requestsMax,
       });
     const request = this.#nextRequest++;
@@ -226,17 +226,17 @@ export class Drive<Status> implements Activity {
 }
 
 function endingError(): Error {
-  return apiError("API_ROUTER_ENDING", "the router is ending");
+  return apiError("API_ROUTER_ENDING", "the router is shutting down");
 }
 
 function goneError(): Error {
-  return apiError("API_TIMEOUT", "the caller went away");
+  return apiError("API_TIMEOUT", "the client disconnected");
 }
 
 function timeoutError(body: RouterRequest, timeoutMs: Millis): Error {
   return apiError(
     "IPAM_TIMEOUT",
-    `address management did not answer within ${timeoutMs / 1000} s: this host waits for other hosts; weave status ipam shows which`,
+    `address allocation timed out after ${timeoutMs / 1000} s because this host is waiting for other hosts; run weave status ipam to see which ones`,
     { request: body.kind },
   );
 }

@@ -143,7 +143,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
     },
     "POST /v1/connect": async ({ targets, replace }) => {
       if (new Set([...(replace ? [] : dialled()), ...targets]).size > targetsMax) {
-        const text = `this host would dial more than ${targetsMax} addresses. Remove some with weave forget. A few addresses are enough, because hosts learn the others from their peers`;
+        const text = `this host cannot have more than ${targetsMax} peer addresses. Remove some with weave forget. A few are enough, because hosts discover the rest from their peers`;
         throw apiError("API_REQUEST_INVALID", text, { field: "targets" });
       }
       await Promise.all(targets.map(assertDiallable));
@@ -159,7 +159,7 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
       if (!founding && !ipam.range)
         throw apiError(
           "NOT_A_MEMBER",
-          "this host waits to join the mesh of its token. weave status shows why. If all other hosts are lost, run weave admin add first",
+          "this host is still waiting to join the mesh that issued its token. Run `weave status` to see why. If all other hosts are lost, run weave admin add first",
         );
       if (founding?.isLost && founding.missing.length > 0)
         throw apiError("NOT_A_MEMBER", lostRingText(founding.missing));

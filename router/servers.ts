@@ -105,7 +105,7 @@ export class Servers {
   /** Calls an API handler from within this process, without HTTP. It waits until the API is open. */
   readonly call: WeaveClient["call"] = async (name, ...[fields]) => {
     const handler = (await this.#opened.promise)[name] as (request: unknown, signal: AbortSignal) => never;
-    if (!this.#api?.listening) throw apiError("API_ROUTER_ENDING", "the router is ending");
+    if (!this.#api?.listening) throw apiError("API_ROUTER_ENDING", "the router is shutting down");
     const { request }: ApiRoute = routes[name];
     return handler(request && readRequest(request, fields ?? {}), AbortSignal.timeout(callMs));
   };

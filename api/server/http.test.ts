@@ -21,7 +21,7 @@ const handlers = {
     listeners.add(take);
     return () => listeners.delete(take);
   },
-  "POST /v1/stop": () => Promise.reject(apiError("API_ROUTER_ENDING", "the router is ending")),
+  "POST /v1/stop": () => Promise.reject(apiError("API_ROUTER_ENDING", "the router is shutting down")),
 } satisfies Partial<Handlers>;
 
 const directory = mkdtempSync(`${tmpdir()}/weave-http-`);
@@ -63,8 +63,8 @@ test("the server ends each connection with its answer, so that no request meets 
 });
 
 test.each([
-  ["/v1/connect", "the body has more than 65536 bytes"],
-  ["/v1/none", "there is no /v1/none"],
+  ["/v1/connect", "the body is larger than 65536 bytes"],
+  ["/v1/none", "no such endpoint: /v1/none"],
 ])("a client that sends a large body to %s before it reads gets the error", async (path, message) => {
   const [connection, body] = [connect(socket), " ".repeat(4_000_000)];
   await new Promise((resolve, reject) => {
@@ -138,9 +138,9 @@ describe("a request", () => {
   });
 
   test.each([
-    ["GET", "/", undefined, 404, "there is no /; api/openapi.yaml describes the API"],
-    ["GET", "/v2/status", undefined, 404, "there is no /v2/status; api/openapi.yaml describes the API"],
-    ["GET", "/v1/containers/%ff", undefined, 404, /^there is no/],
+    ["GET", "/", undefined, 404, "no such endpoint: /; see api/openapi.yaml for the API"],
+    ["GET", "/v2/status", undefined, 404, "no such endpoint: /v2/status; see api/openapi.yaml for the API"],
+    ["GET", "/v1/containers/%ff", undefined, 404, /^no such endpoint/],
     ["PATCH", "/v1/status", undefined, 405, "/v1/status does not support PATCH, only GET"],
     ["GET", "/v1/trace", undefined, 400, "to is missing"],
     ["GET", "/v1/ipam/explain?about=", undefined, 400, 'about must be a string of 1 to 4096 characters, not ""'],
@@ -159,7 +159,7 @@ describe("a request", () => {
       400,
       "mtu must be a whole number from 576 to 9000, not an object",
     ],
-    ["POST", "/v1/containers", `"${"x".repeat(70_000)}"`, 400, "the body has more than 65536 bytes"],
+    ["POST", "/v1/containers", `"${"x".repeat(70_000)}"`, 400, "the body is larger than 65536 bytes"],
     [
       "POST",
       "/v1/networks",

@@ -88,9 +88,13 @@ export async function listenOn(server: Server, socket: string, groupFile = "/etc
 /** @throws ROUTER_ALREADY_RUNNING when a router serves the socket */
 export async function assertUnanswered(socket: string): Promise<void> {
   if (!(await isServed(socket))) return;
-  throw apiError("ROUTER_ALREADY_RUNNING", `a router is already running and answers on ${socket}; weave stop ends it`, {
-    socket,
-  });
+  throw apiError(
+    "ROUTER_ALREADY_RUNNING",
+    `a router is already running and listening on ${socket}; run weave stop to stop it`,
+    {
+      socket,
+    },
+  );
 }
 
 async function answer(handlers: Partial<Handlers>, request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -101,7 +105,7 @@ async function answer(handlers: Partial<Handlers>, request: IncomingMessage, res
     return parameters ? [{ name, method, parameters }] : [];
   });
   if (matching.length === 0)
-    throw apiError("API_NOT_FOUND", `there is no ${path}; api/openapi.yaml describes the API`, { path });
+    throw apiError("API_NOT_FOUND", `no such endpoint: ${path}; see api/openapi.yaml for the API`, { path });
   const found = matching.find(({ method }) => method === request.method);
   if (found === undefined) {
     const allowed = matching.map(({ method }) => method).join(", ");
@@ -144,7 +148,7 @@ function sendEvents(response: ServerResponse, subscribe: Subscribe<{ readonly na
 
 function sendError(response: ServerResponse, error: unknown): void {
   const known =
-    error instanceof WeaveError ? error : apiError("API_INTERNAL", "internal error of the router; weave logs shows it");
+    error instanceof WeaveError ? error : apiError("API_INTERNAL", "internal router error; run weave logs for details");
   const status = httpStatusOf(known.code);
   send(response, "application/problem+json", { status, text: `${JSON.stringify(problemOf(known, status))}\n` });
 }

@@ -81,7 +81,7 @@ async function readBody(request: IncomingMessage, bytesMax: number): Promise<str
   for await (const chunk of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
     bytes += chunk.length;
     if (bytes > bytesMax)
-      throw apiError("API_REQUEST_INVALID", `the body has more than ${bytesMax} bytes`, { limit: bytesMax });
+      throw apiError("API_REQUEST_INVALID", `the body is larger than ${bytesMax} bytes`, { limit: bytesMax });
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString("utf8");

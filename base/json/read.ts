@@ -79,7 +79,7 @@ export function wrongValue(key: string, value: unknown, wanted: string): WeaveEr
 function problemOf({ type, path, expected, message, input, requirement }: v.BaseIssue<unknown>): string {
   if (type === "check") return message;
   if (type === "max_length" && Array.isArray(input))
-    return `has ${input.length} items, of which ${String(requirement)} are allowed`;
+    return `has ${input.length} items, but the maximum is ${String(requirement)}`;
   const isAboutKey = type.endsWith("object") && path?.at(-1)?.origin === "key";
   if (isAboutKey) return expected === "never" ? `unknown field ${shown(input)}` : "is missing";
   return mustBe(message, input);

@@ -6,6 +6,6 @@ import { optionalListOf, textThat } from "./schema.ts";
 test("a list that is too long is refused before any item is checked", () => {
   const isValid = vi.fn(() => true);
   const names = optionalListOf(textThat(isValid, "a name"), 2);
-  expect(() => read(names, ["a", "b", "c"], "names")).toThrow("names: has 3 items, of which 2 are allowed");
+  expect(() => read(names, ["a", "b", "c"], "names")).toThrow("names: has 3 items, but the maximum is 2");
   expect(isValid).not.toHaveBeenCalled();
 });

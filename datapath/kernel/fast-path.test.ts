@@ -256,7 +256,7 @@ test("another program's port is left to it, without a guard that would drop its 
   });
   try {
     await once(taker.stdout, "data");
-    const taken = { unusable: "another program of this host uses UDP port 6784" };
+    const taken = { unusable: "another program on this host is using UDP port 6784" };
     expect(await guardFastPath(host.kernel, settings)).toEqual(taken);
     expect(await ensureFastPath(host.kernel, settings)).toEqual(taken);
     expect((await host.run("nft", "list", "ruleset")).stdout).not.toContain("fast_path");

@@ -122,7 +122,7 @@ async function usable<T>(kernel: Kernel, work: () => Promise<T>): Promise<T | Fa
   } catch (error) {
     await removeDevices(kernel);
     const missing = await missingOptions(["netdevTables", "egress", "reversePath", "fwd", "vxlan"]);
-    if (missing.length > 0) return { unusable: `its kernel lacks ${missing.map(optionText).join(" and ")}` };
+    if (missing.length > 0) return { unusable: `its kernel is missing ${missing.map(optionText).join(" and ")}` };
     return { unusable: (error as Error).message.split("\n")[0] as string };
   }
 }
@@ -138,7 +138,7 @@ async function guard(kernel: Kernel, settings: FastPathSettings): Promise<undefi
   const isAsBefore = found?.alias === aliasOf(mode) && found.options.IFLA_VXLAN_PORT === port;
   if (mode === "guarded" || !isAsBefore) await removeDevices(kernel);
   if (!isAsBefore && (await isUdpPortTaken(port, kernel.netns))) {
-    throw hostError("HOST_PORT_TAKEN", `another program of this host uses UDP port ${port}`, { port });
+    throw hostError("HOST_PORT_TAKEN", `another program on this host is using UDP port ${port}`, { port });
   }
   if (!isAsBefore) await declare(kernel, guardRules(port, true, mode !== "guarded"));
   await declare(kernel, guardRules(port, false, mode !== "guarded"));
@@ -164,7 +164,7 @@ export function closeHostPorts(
   others: readonly Endpoint[] | undefined,
 ): Promise<void> {
   return kernel.set(ownerOf(hostPortsTable), {
-    protection: "the rules that keep containers from the hosts' ports",
+    protection: "the rules that block container access to host ports",
     tables: [hostPortsRules(controlPort, port, others)],
   });
 }

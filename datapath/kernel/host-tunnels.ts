@@ -17,12 +17,13 @@ export class HostTunnels {
   readonly #settings: KernelSettings;
   readonly #refused = new Map<Tunnel, string>();
   /** For each tunnel that this host lacks, the reason. */
-  #lacking: ReadonlyMap<Tunnel, string> = new Map(tunnels.map((tunnel) => [tunnel, "it is being prepared"]));
+  #lacking: ReadonlyMap<Tunnel, string> = new Map(tunnels.map((tunnel) => [tunnel, "it is being set up"]));
 
   constructor(kernel: Kernel, settings: KernelSettings) {
     this.#kernel = kernel;
     this.#settings = settings;
-    if (!allowsKernelPath(settings)) for (const tunnel of tunnels) this.#refused.set(tunnel, "the fast path is off");
+    if (!allowsKernelPath(settings))
+      for (const tunnel of tunnels) this.#refused.set(tunnel, "the fast path is disabled");
   }
 
   get present(): readonly Tunnel[] {
@@ -44,8 +45,9 @@ export class HostTunnels {
     if (!lacking.has("ipip")) {
       const found = await findIpipDevices();
       local = sources.find((source) => source === found.local) ?? sources[0] ?? found.local;
-      if (found.foreign !== undefined) lacking.set("ipip", `another program uses IPIP on this host (${found.foreign})`);
-      else if (local === undefined) lacking.set("ipip", "it is being prepared");
+      if (found.foreign !== undefined)
+        lacking.set("ipip", `another program is using IPIP on this host (${found.foreign})`);
+      else if (local === undefined) lacking.set("ipip", "it is being set up");
     }
     await this.#keepAllBut(lacking);
     for (const tunnel of tunnels) {
@@ -75,8 +77,8 @@ export class HostTunnels {
   }
 
   #lastingReason(errno: string | undefined): string | undefined {
-    if (errno === "ENOTSUP") return "this host's kernel does not have it";
-    if (errno === "EADDRINUSE") return `another program of this host uses UDP port ${this.#settings.tunnelPort}`;
+    if (errno === "ENOTSUP") return "this host's kernel does not support it";
+    if (errno === "EADDRINUSE") return `another program on this host is using UDP port ${this.#settings.tunnelPort}`;
     return undefined;
   }
 }

@@ -112,7 +112,7 @@ export class KernelPath {
       const user = userOfUdpPort(port);
       return user === undefined
         ? []
-        : `a program of user ${user} uses UDP port ${port}, which the fast path needs. Stop the program that ss -ulpn shows there, and restart the router`;
+        : `a process owned by user ${user} is using UDP port ${port}, which the fast path needs. Find the process with ss -ulpn and stop it, then restart the router`;
     });
   }
 

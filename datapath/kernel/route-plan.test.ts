@@ -110,6 +110,6 @@ test("who owns too many small blocks has routes to the largest, and others to al
   expect(plan.size).toBe(2 + blocksPerOwnerMax);
   expect([...plan.keys()]).toEqual(expect.arrayContaining(["0.0.32.0/19", "0.0.64.0/18"]));
   const text = unroutedText(viewOf("a", owned));
-  expect(text).toMatch(/^1977 blocks of name-b have no route, .*weave ipam name-b$/);
+  expect(text).toMatch(/^1977 blocks owned by name-b have no route .*weave ipam name-b$/);
   expect(unroutedText(viewOf("b", owned))).toBeUndefined();
 });

@@ -68,10 +68,10 @@ interface RoutedBlocks {
 export function unroutedText(ownership: RoutedOwnership): string | undefined {
   const missing = [...routedBlocks(ownership)].filter(({ leftOut }) => leftOut > 0);
   if (missing.length === 0) return undefined;
-  const names = missing.map(({ owner, leftOut }) => `${leftOut} blocks of ${ownership.idOf(owner)}`);
-  const more = names.length > ownersShown ? ` and of ${names.length - ownersShown} more hosts` : "";
+  const names = missing.map(({ owner, leftOut }) => `${leftOut} blocks owned by ${ownership.idOf(owner)}`);
+  const more = names.length > ownersShown ? ` and blocks owned by ${names.length - ownersShown} more hosts` : "";
   const firstOwner = ownership.idOf((missing[0] as RoutedBlocks).owner);
-  return `${names.slice(0, ownersShown).join(", ")}${more} have no route, since the address space is too fragmented: containers there are not reached from here; see weave ipam ${firstOwner}`;
+  return `${names.slice(0, ownersShown).join(", ")}${more} have no route because the address space is too fragmented, so containers in them are unreachable from this host; see weave ipam ${firstOwner}`;
 }
 
 /**

@@ -26,8 +26,8 @@ export function routeStateOf(attempts: readonly CarrierState[], facts: ReasonFac
   const { carrier, device } = used;
   const carrierText =
     carrier === "route" ? `a plain route to ${facts.address} on ${device}` : `${names[carrier]} to ${facts.address}`;
-  const plaintext = facts.encrypted ? ["in plaintext, since both hosts trust the underlay"] : [];
-  const why = [`by ${carrierText}, where full-size probes pass in both directions`, ...plaintext, ...reasons].join(
+  const plaintext = facts.encrypted ? ["unencrypted, because both hosts trust the underlay"] : [];
+  const why = [`using ${carrierText}; full-size probes succeed in both directions`, ...plaintext, ...reasons].join(
     "; ",
   );
   return { state: "in-use", carrier, why };
@@ -36,11 +36,11 @@ export function routeStateOf(attempts: readonly CarrierState[], facts: ReasonFac
 function whyNot(attempt: CarrierState, { address, port: probePort, tunnelPort: vxlanPort }: ReasonFacts): string {
   if (attempt.state === "unavailable") return attempt.why;
   if (attempt.state === "unaddressed") return "the peer has not offered an address to probe";
-  if (attempt.state === "recovering") return "probes pass, and more in a row are needed";
+  if (attempt.state === "recovering") return "probes are succeeding, but more consecutive successes are needed";
   const causes = {
-    route: `the segment on ${attempt.device} drops packets of containers or UDP port ${probePort}, or the peer does not take them`,
+    route: `the segment on ${attempt.device} drops container packets or UDP port ${probePort}, or the peer does not accept them`,
     ipip: `IP protocol 4 or UDP port ${probePort} is blocked, or the underlay's MTU is too small`,
     vxlan: `UDP port ${vxlanPort} or ${probePort} is blocked, or the underlay's MTU is too small`,
   };
-  return `probes to ${address} are not answered (${causes[attempt.carrier]})`;
+  return `probes to ${address} get no reply (${causes[attempt.carrier]})`;
 }

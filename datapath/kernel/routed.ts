@@ -32,7 +32,7 @@ import type { KernelSettings } from "./settings.ts";
 export const routeTable = 6783;
 const priorities = { main: 6781, mesh: 6782 } as const;
 const owner = "routed mesh";
-const protection = "the guard of the routed mesh";
+const protection = "the rules that protect the routed mesh";
 const aliasPrefix = "weave-routed-";
 /**
  * How long after a restart packets are still accepted from the peers that agreed with the earlier router.

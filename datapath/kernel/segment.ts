@@ -32,7 +32,7 @@ export async function segmentsOf(addresses: readonly string[]): Promise<Readonly
       if (device.startsWith("weave"))
         return [address, { device: undefined, why: `this host reaches ${address} only through the mesh` }];
       if (gateway !== undefined)
-        return [address, { device, source, why: `${address} is on another segment, behind the router ${gateway}` }];
+        return [address, { device, source, why: `${address} is on another segment, behind gateway ${gateway}` }];
       return [address, { device, source, why: problems.get(device) }];
     }),
   );
@@ -43,12 +43,12 @@ export async function underlayProblem(device: string): Promise<string | undefine
   const setting = async (interfaceName: string, name: string) =>
     Number((await readSysctl(`net/ipv4/conf/${interfaceName}/${name}`)) ?? 0);
   if ((await setting(device, "forwarding")) === 0) {
-    return `this host does not forward packets that arrive on ${device}: sysctl -w net.ipv4.ip_forward=1`;
+    return `this host does not forward packets that arrive on ${device}; run sysctl -w net.ipv4.ip_forward=1`;
   }
   // The kernel applies the larger of the global and the interface's rp_filter value. 1 is strict mode.
   if (Math.max(await setting("all", "rp_filter"), await setting(device, "rp_filter")) === 1) {
     const remedy = `sysctl -w net.ipv4.conf.${device}.rp_filter=2`;
-    return `the strict reverse-path filter of ${device} would drop packets while paths change: ${remedy}`;
+    return `strict reverse-path filtering on ${device} would drop packets while paths change; run ${remedy}`;
   }
   return undefined;
 }

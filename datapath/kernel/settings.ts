@@ -74,9 +74,10 @@ export function kernelSettingsOf(options: LaunchOptions, mtu: number, mac: strin
 function modeOf({ fastPath: choice, open }: LaunchOptions): Pick<KernelSettings, "mode" | "policy"> {
   if (choice.kind === "trusted") return { mode: open ? "plain" : "trusted", policy: choice };
   if (choice.kind === "off")
-    return { mode: "off", policy: { kind: "never", why: "it is switched off on this host (--fast-path off)" } };
+    return { mode: "off", policy: { kind: "never", why: "it is disabled on this host (--fast-path off)" } };
   if (open) return { mode: "plain", policy: { kind: "all" } };
-  const why = "the mesh is encrypted, and this host trusts no underlay with plaintext (--fast-path trusted=)";
+  const why =
+    "the mesh is encrypted, and this host does not trust any underlay to carry unencrypted traffic (--fast-path trusted=)";
   return { mode: "guarded", policy: { kind: "never", why } };
 }
 

@@ -150,5 +150,5 @@ test("a downgraded host takes back its announcement, and is named in a refusal",
       { what: "a", level: 1 },
       { what: "b", level: next },
     ]),
-  ).toThrow(`b needs feature level ${next}, but home, laptop run an older release`);
+  ).toThrow(`b requires feature level ${next}, but home, laptop are running an older version`);
 });

@@ -38,7 +38,7 @@ export function carryOutAttach(lines: readonly string[], netns: string | undefin
         hostError("HOST_COMMAND_FAILED", `weave-attach: ${reason}`, { command: "weave-attach", stderr: reason }),
       );
     };
-    const deadline = setTimeout(() => settle(`took longer than ${answerMsMax} ms`), answerMsMax);
+    const deadline = setTimeout(() => settle(`timed out after ${answerMsMax} ms`), answerMsMax);
     waiting.set(id, settle);
     resident.write(`${[`id ${id}`, ...lines].join("\n")}\n\n`);
   });

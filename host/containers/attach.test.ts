@@ -133,7 +133,7 @@ test("a second container of a network namespace is refused with the name of the 
   const attached = await attachOn(host, { ...requestFor(a, 1), containerId: "first" });
   await expect(attachOn(host, { ...requestFor(a, 2), containerId: "second" })).rejects.toMatchObject({
     code: "HOST_INTERFACE_TAKEN",
-    message: expect.stringContaining("second shares the network of first"),
+    message: expect.stringContaining("second shares its network namespace with first"),
   });
   expect(await listPorts(host.path)).toMatchObject([{ name: attached.hostInterface }]);
 });

@@ -240,7 +240,7 @@ async function carryOut(
     };
   } catch (error) {
     if (!/find the bridge/.test((error as Error).message)) throw error;
-    const text = `there is no bridge ${bridge} on this host; run weave launch first`;
+    const text = `bridge ${bridge} does not exist on this host; run weave launch first`;
     throw hostError("HOST_BRIDGE_MISSING", text, { bridge }, error);
   }
 }
@@ -325,8 +325,8 @@ async function interfaceTaken(
   const owner = attached.find(({ hostInterface }) => hostInterface === outside?.name)?.containerId;
   const text =
     owner === undefined
-      ? `${containerId} has an interface ${name} that weave did not make; remove it, or use --interface with another name`
-      : `${containerId} shares the network of ${owner}, which is attached already: ${containerId} has its addresses, too. For further ones attach ${owner} again, or use --interface with another name`;
+      ? `${containerId} already has an interface named ${name} that weave did not create; remove it, or choose a different name with --interface`
+      : `${containerId} shares its network namespace with ${owner}, which is already attached, so ${containerId} has the same addresses. To add more addresses, attach ${owner} again, or choose a different interface name with --interface`;
   return hostError("HOST_INTERFACE_TAKEN", text, { interface: name, container: containerId, attachedAs: owner });
 }
 
@@ -365,7 +365,7 @@ function check(request: InterfaceRequest): void {
   if (!containerIdPattern.test(request.containerId)) throw invalid("container id", request.containerId);
   for (const name of [request.interface, request.waitsAs ?? request.interface])
     if (!interfaceNamePattern.test(name)) throw invalid("interface name", name);
-  if (!/^\/[^\s'"\\#]+$/.test(request.netns)) throw invalid("path of a network namespace", request.netns);
+  if (!/^\/[^\s'"\\#]+$/.test(request.netns)) throw invalid("network namespace path", request.netns);
   if (request.mac !== undefined && !/^[0-9a-f]{2}(:[0-9a-f]{2}){5}$/.test(request.mac))
     throw invalid("MAC address", request.mac);
   for (const text of request.allowed ?? [])

@@ -65,7 +65,7 @@ export function filterNewBridge(bridge: string): Promise<void> {
  */
 export function filterForeignBridge(bridge: string): Promise<void> {
   return serialize(async () => {
-    await ensureModule("the host's rules miss their packets");
+    await ensureModule("their packets bypass the host's rules");
     await setOption(bridge);
   });
 }

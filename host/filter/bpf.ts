@@ -22,7 +22,7 @@ function checked(result: number, action: string): number {
 function tryLoad<Names extends string>(name: string): Readonly<Record<Names, number>> | number {
   const result = loadAddon().loadBpf(built, name);
   if (result !== undefined) return result;
-  const text = `cannot load ${built}/${name}.bpf.o: weave-bpf ended without a reply. Install weave again`;
+  const text = `cannot load ${built}/${name}.bpf.o: weave-bpf exited without replying. Reinstall weave`;
   throw hostError("HOST_REQUIREMENT_MISSING", text, { missing: "weave-bpf" });
 }
 

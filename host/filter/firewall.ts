@@ -161,7 +161,7 @@ async function runLocked(program: string, words: readonly string[], options: Run
   return run(program, ["-w", String(lockSecondsMax), ...words], { ...options, timeoutMs }).catch(
     (error: WeaveError) => {
       if (!error.message.includes("xtables lock")) throw error;
-      const text = `cannot change the rules of iptables: another program has held /run/xtables.lock for ${lockSecondsMax} s. Find it with lslocks and end it, then try again`;
+      const text = `cannot change the iptables rules: another program has held /run/xtables.lock for ${lockSecondsMax} s. Find it with lslocks and stop it, then try again`;
       throw hostError("HOST_COMMAND_FAILED", text, error.facts, error);
     },
   );

@@ -21,7 +21,7 @@ export class Protections {
 
   /** Returns a sentence for each missing protection. */
   missing(): readonly string[] {
-    return Array.from(this.#failures, ([protection, reason]) => `this host lacks ${protection}: ${reason}`);
+    return Array.from(this.#failures, ([protection, reason]) => `this host is missing ${protection}: ${reason}`);
   }
 
   /** @throws HOST_NOT_PROTECTED if any protection other than `except` is missing */

@@ -121,7 +121,7 @@ export class GateKeeper {
     } catch (error) {
       this.#protections.record(
         protection,
-        "the router writes them after all other rules, and no packet of a container passes until then",
+        "the router installs them after all other rules, and container traffic is blocked until then",
       );
       throw error;
     }

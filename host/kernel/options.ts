@@ -15,19 +15,19 @@ export interface KernelOption {
   readonly loss: string;
 }
 
-const noFastPath = "there is no fast path";
+const noFastPath = "the fast path is unavailable";
 const unprotected = "weave cannot protect the host and its containers";
 const noOffload = "containers send without offload, which is slower";
 
 const table = {
-  tun: { name: "CONFIG_TUN", module: "tun", isRequired: true, loss: "no packet can reach another host" },
+  tun: { name: "CONFIG_TUN", module: "tun", isRequired: true, loss: "packets cannot reach other hosts" },
   veth: { name: "CONFIG_VETH", module: "veth", isRequired: true, loss: "containers cannot get an interface" },
   bridge: { name: "CONFIG_BRIDGE", module: "bridge", isRequired: true, loss: "containers cannot be connected" },
-  seccomp: { name: "CONFIG_SECCOMP_FILTER", isRequired: true, loss: "the datapath process cannot be confined" },
+  seccomp: { name: "CONFIG_SECCOMP_FILTER", isRequired: true, loss: "the datapath process cannot be sandboxed" },
   routingRules: { name: "CONFIG_IP_MULTIPLE_TABLES", isRequired: true, loss: "weave cannot add its routes" },
   inetTables: { name: "CONFIG_NF_TABLES_INET", module: "nf_tables", isRequired: true, loss: unprotected },
-  bridgeTables: { name: "CONFIG_NF_TABLES_BRIDGE", isRequired: true, loss: "containers could forge addresses" },
-  ranges: { name: "nftables sets of several ranges", since: "5.6", isRequired: true, loss: unprotected },
+  bridgeTables: { name: "CONFIG_NF_TABLES_BRIDGE", isRequired: true, loss: "containers could spoof addresses" },
+  ranges: { name: "nftables sets with concatenated ranges", since: "5.6", isRequired: true, loss: unprotected },
   counter: { name: "CONFIG_NFT_COUNTER", module: "nft_counter", isRequired: true, loss: unprotected },
   objref: { name: "CONFIG_NFT_OBJREF", module: "nft_objref", isRequired: true, loss: unprotected },
   ct: { name: "CONFIG_NFT_CT", module: "nft_ct", isRequired: true, loss: unprotected },
@@ -40,29 +40,33 @@ const table = {
   ctNetlink: {
     name: "CONFIG_NF_CT_NETLINK",
     module: "nf_conntrack_netlink",
-    loss: "policies and allowlists cannot end established connections",
+    loss: "policies and allowlists cannot close established connections",
   },
-  labels: { name: "CONFIG_NF_CONNTRACK_LABELS", loss: "allowlists and the policies of weave apply do not work" },
+  labels: { name: "CONFIG_NF_CONNTRACK_LABELS", loss: "allowlists and policies from weave apply do not work" },
   zones: {
     name: "CONFIG_NF_CONNTRACK_ZONES",
-    loss: "a container that floods the DNS server can make other containers lose queries",
+    loss: "a container that floods the DNS server can cause other containers' queries to be dropped",
   },
-  masq: { name: "CONFIG_NFT_MASQ", module: "nft_masq", loss: "this host cannot offer routes or be a gateway" },
-  numgen: { name: "CONFIG_NFT_NUMGEN", module: "nft_numgen", loss: "service addresses cannot balance connections" },
+  masq: { name: "CONFIG_NFT_MASQ", module: "nft_masq", loss: "this host cannot offer routes or act as a gateway" },
+  numgen: {
+    name: "CONFIG_NFT_NUMGEN",
+    module: "nft_numgen",
+    loss: "service addresses cannot load-balance connections",
+  },
   ownedTables: {
     name: "nftables tables with an owner",
     since: "5.12",
-    loss: "Docker's containers on separate networks need --dns 169.254.67.83",
+    loss: "Docker containers on separate networks need --dns 169.254.67.83",
   },
   socket: {
-    name: "CONFIG_NFT_SOCKET with control groups",
+    name: "CONFIG_NFT_SOCKET with cgroup support",
     module: "nft_socket",
     since: "5.13",
-    loss: "some of Docker's containers need --dns 169.254.67.83",
+    loss: "some Docker containers need --dns 169.254.67.83",
   },
-  netdevTables: { name: "CONFIG_NF_TABLES_NETDEV", loss: `${noFastPath}, and there are no LAN ports` },
-  egress: { name: "CONFIG_NETFILTER_EGRESS", since: "5.16", loss: `${noFastPath}, and there are no LAN ports` },
-  reversePath: { name: "the reverse path check in nftables' input hook", since: "5.19", loss: noFastPath },
+  netdevTables: { name: "CONFIG_NF_TABLES_NETDEV", loss: `${noFastPath}, and LAN ports do not work` },
+  egress: { name: "CONFIG_NETFILTER_EGRESS", since: "5.16", loss: `${noFastPath}, and LAN ports do not work` },
+  reversePath: { name: "reverse path checks in the nftables input hook", since: "5.19", loss: noFastPath },
   fwd: { name: "CONFIG_NFT_FWD_NETDEV", module: "nft_fwd_netdev", loss: noFastPath },
   vxlan: { name: "CONFIG_VXLAN", module: "vxlan", loss: noFastPath },
   ipip: { name: "CONFIG_NET_IPIP", module: "ipip", loss: "a routed mesh cannot use IPIP between segments" },
@@ -86,8 +90,8 @@ export function optionText({ name, module, since }: KernelOption): string {
 
 /** @example "the kernel lacks CONFIG_VXLAN (module vxlan), so there is no fast path" */
 export function lackText(option: KernelOption): string {
-  return `the kernel lacks ${optionText(option)}, so ${option.loss}`;
+  return `the kernel is missing ${optionText(option)}, so ${option.loss}`;
 }
 
 export const kernelRemedy =
-  "install all modules of this kernel, reboot if it was upgraded, or use another kernel (docs/guides/install.md#kernels)";
+  "install all modules for this kernel, reboot if the kernel was upgraded, or use a different kernel (docs/guides/install.md#kernels)";

@@ -94,7 +94,7 @@ export class Reconciler implements Kernel, Activity {
     const restoreSysctls = sysctlRestorer(this.sysctls, this.protections, report);
     this.watch(async ({ settings, routes, rules }) => {
       if (!(settings || routes || rules)) return;
-      if (!(await restoreSysctls())) throw new Error("the kernel refuses a setting");
+      if (!(await restoreSysctls())) throw new Error("the kernel rejected a setting");
     });
     const announceLater = () =>
       clock.after(unannouncedEveryMs, () => {
@@ -154,7 +154,7 @@ export class Reconciler implements Kernel, Activity {
   }
 
   async set(name: string, wanted: KernelState): Promise<void> {
-    if (this.#isClosed) throw new WeaveError("API_ROUTER_ENDING", "the router is ending");
+    if (this.#isClosed) throw new WeaveError("API_ROUTER_ENDING", "the router is shutting down");
     const owner = getOrCreate(
       this.#owners,
       name,

@@ -115,7 +115,7 @@ function open(): void {
   const errno = loadAddon().openWatch(notifyAfterBurst);
   isOpen = errno === 0;
   if (isOpen) return;
-  const text = `cannot listen to the kernel's changes by netlink (errno ${errno}). Check that the kernel has CONFIG_NF_TABLES`;
+  const text = `cannot subscribe to kernel changes over netlink (errno ${errno}). Check that the kernel has CONFIG_NF_TABLES`;
   throw hostError("HOST_REQUIREMENT_MISSING", text, { missing: "netlink" });
 }
 

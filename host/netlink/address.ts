@@ -71,7 +71,7 @@ export async function listAddresses(
     if (name === undefined || (family !== AF_INET && family !== AF_INET6)) return [];
     const attributes = attributesOf(message, ifaddrmsgBytes);
     const address = `${decodeIp(attributes.bytes(IFA.LOCAL) ?? attributes.bytes(IFA.ADDRESS))}/${length}`;
-    const deletion = buildDeletion(message, `the address ${address} of ${name}`);
+    const deletion = buildDeletion(message, `address ${address} on ${name}`);
     return {
       device: name,
       address,
@@ -109,7 +109,7 @@ export async function addAddresses(
   const add = (address: InterfaceAddress) => additionOf(address, indexOf(address.device));
   const remove = (address: InterfaceAddress): RtnetlinkRequest => ({
     ...add(address),
-    what: `delete the address ${address.address} of ${address.device}`,
+    what: `delete address ${address.address} from ${address.device}`,
     type: RTM.DELADDR,
     flags: 0,
   });
@@ -131,7 +131,7 @@ function additionOf(
   const { family, bytes, length } = encodeIp(address);
   const start = [family, length, family === AF_INET6 ? IFA_F.NODAD : 0, isLocal ? RT_SCOPE.LINK : RT_SCOPE.UNIVERSE];
   return {
-    what: `add the address ${address} to ${device}`,
+    what: `add address ${address} to ${device}`,
     type: RTM.NEWADDR,
     flags: NLM_F_CREATE | NLM_F_REPLACE,
     header: struct(ifaddrmsgBytes, start, { 4: deviceIndex }),

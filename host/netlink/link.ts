@@ -153,7 +153,7 @@ export async function addLink(
   settings: Pick<LinkSettings, "mac" | "mtu" | "options" | "peer"> & { readonly kind: string },
   netns?: string,
 ): Promise<void> {
-  const what = `create the interface ${name}`;
+  const what = `create interface ${name}`;
   if (settings.kind !== "tun")
     return send([{ ...change(name, settings, 0), what, flags: NLM_F_CREATE | NLM_F_EXCL }], netns);
   // A TAP device cannot be created by netlink, only by an ioctl on /dev/net/tun.
@@ -171,7 +171,7 @@ export async function setLink(name: string, settings: LinkSettings, netns?: stri
 /** Renames a link, which must be down. @throws HOST_NETLINK_REFUSED, with ENODEV if there is no such interface */
 export async function renameLink(name: string, newName: string): Promise<void> {
   const header = struct(ifinfomsgBytes, [], { 4: (await getLink(name))?.index ?? missingIndex });
-  await send([{ ...change(newName, {}, 0), what: `rename the interface ${name}`, header }]);
+  await send([{ ...change(newName, {}, 0), what: `rename interface ${name}`, header }]);
 }
 
 /**
@@ -186,7 +186,7 @@ export async function emptyQueues(name: string, txQueueLength: number): Promise<
 /** Deletes an interface. Returns false if it did not exist. @throws HOST_NETLINK_REFUSED */
 export async function deleteLink(name: string, netns?: string): Promise<boolean> {
   try {
-    await send([{ ...change(name, {}, 0), what: `delete the interface ${name}`, type: RTM.DELLINK }], netns);
+    await send([{ ...change(name, {}, 0), what: `delete interface ${name}`, type: RTM.DELLINK }], netns);
     return true;
   } catch (error) {
     if (errnoOf(error) === "ENODEV") return false;
@@ -210,7 +210,7 @@ function change(name: string, settings: LinkSettings, masterIndex: number): Rtne
     if (port !== undefined) to.nest(IFLA_INFO.SLAVE_DATA, () => writeOptions(to, "port", port));
   };
   return {
-    what: `change the interface ${name}`,
+    what: `change interface ${name}`,
     type: RTM.NEWLINK,
     header: struct(ifinfomsgBytes, [], { 8: flags, 12: changedFlags }),
     attributes(to) {

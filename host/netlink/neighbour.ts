@@ -94,7 +94,7 @@ export async function resolveNeighbours(device: string, addresses: readonly stri
   const index = (await indexesOf([device]))(device);
   const requests = addresses.map(encodeIp).flatMap(({ family, bytes }): readonly RtnetlinkRequest[] => {
     const common = {
-      what: `ask for a neighbour on ${device}`,
+      what: `resolve a neighbour on ${device}`,
       header: struct(ndmsgBytes, [family], { 4: index, 8: NTF.USE << 16 }),
       attributes: (to: MessageWriter) => to.bytes(NDA.DST, bytes),
       tolerated: ["ENODEV", "ENOENT"],

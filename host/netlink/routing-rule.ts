@@ -102,7 +102,7 @@ export async function listRoutingRules(netns?: string): Promise<readonly (Routin
       ...(mark !== undefined && mark !== 0 && mark !== mask && { maskedMark: [mark, mask ?? 0] as const }),
       ...((flags & FIB_RULE_INVERT) !== 0 && { isInverted: true }),
       ...(action >= FR_ACT_BLACKHOLE && { discards: true }),
-      deletion: buildDeletion(message, `the routing rule ${priority}`),
+      deletion: buildDeletion(message, `routing rule ${priority}`),
     };
   });
 }
@@ -114,7 +114,7 @@ export function addRoutingRules(rules: readonly RoutingRule[], netns?: string): 
     const target = rule.to === undefined ? undefined : encodeIp(rule.to);
     const family = rule.family === "IPv6" ? AF_INET6 : AF_INET;
     return {
-      what: `add the routing rule ${rule.priority}`,
+      what: `add routing rule ${rule.priority}`,
       type: RTM.NEWRULE,
       flags: NLM_F_CREATE,
       header: struct(fibRuleHdrBytes, [family, target?.length ?? 0, from?.length ?? 0, 0, 0, 0, 0, FR_ACT_TO_TBL]),

@@ -90,12 +90,12 @@ function assertAccepted(transaction: Transaction, { refusals: [first] }: Netlink
     throw refusal(
       errno,
       "cannot send a change to nftables",
-      ". Raise the sysctl net.core.wmem_max on the machine that runs this container",
+      ". Raise the net.core.wmem_max sysctl on the machine that runs this container",
     );
   const remedy = options.length === 0 ? "" : `. Check that the kernel has ${options.join(" and ")}`;
   throw refusal(
     errno,
-    `cannot change nftables' table ${transaction.target}: ${transaction.subjectOf(sequence)}`,
+    `cannot change nftables table ${transaction.target}: ${transaction.subjectOf(sequence)}`,
     remedy,
   );
 }

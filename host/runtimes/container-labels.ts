@@ -45,14 +45,14 @@ export async function ownLabelsOf(
   if (Object.keys(labels).length === 0 || image === "") return withoutInherited(labels, {});
   const ofImage = await imageLabels(runtime, image);
   if (ofImage === undefined) {
-    const text = `${runtime} did not describe the image of ${name}, so its own labels are unknown. If the image was removed, create the container again`;
+    const text = `${runtime} returned no information about the image of ${name}, so the container's own labels cannot be determined. If the image was removed, recreate the container`;
     throw hostError("HOST_IMAGE_UNKNOWN", text, { container: name, image });
   }
   // A `weave.` label with the image's value may be inherited or the user's own. Ignoring it could drop the label that
   // confines the container, and obeying it would let the image choose its own allowlist. So refuse the container.
   const label = Object.keys(ofImage).find((key) => isWeaveLabel(key) && labels[key] === ofImage[key]);
   if (label === undefined) return withoutInherited(labels, ofImage);
-  const text = `the image of ${name} has the label ${shown(label)}, and an image must not choose a container's allowlist, policies, routes or names. Give the container its own value with --label. It must differ from the image's; for a list, a trailing comma is enough. Or build the image without labels that start with "${weavePrefix}"`;
+  const text = `the image of ${name} sets the ${shown(label)} label, but images are not allowed to choose a container's allowlist, policies, routes or names. Set the label on the container with --label, using a value that differs from the image's (for a list, a trailing comma is enough). Alternatively, rebuild the image without labels that start with "${weavePrefix}"`;
   throw hostError("HOST_IMAGE_REFUSED", text, { container: name, image, label });
 }
 

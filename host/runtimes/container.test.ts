@@ -102,7 +102,7 @@ test("a program's failure names it and what it said; one that hangs or is not th
   });
   await expect(run("sleep", ["60"], { timeoutMs: 50 })).rejects.toMatchObject({
     code: "HOST_COMMAND_FAILED",
-    message: expect.stringContaining("took longer than 50 ms"),
+    message: expect.stringContaining("timed out after 50 ms"),
   });
   await expect(run("yes", [], { timeoutMs: 10_000 })).rejects.toThrow(/printed more than/);
   await expect(run("wt-no-such-program", [])).rejects.toMatchObject({ code: "HOST_COMMAND_MISSING" });

@@ -53,7 +53,7 @@ export async function resolveContainer(text: string): Promise<Container> {
       running.values(),
       ({ runtime, id }) => `${runtime === "process" ? "pid" : runtime}:${id.slice(0, 12)}`,
     ).join(", ");
-    const message = `several containers are called ${text}: ${matches}; use one of these names`;
+    const message = `multiple containers match ${text}: ${matches}; use one of these names`;
     throw hostError("HOST_CONTAINER_AMBIGUOUS", message, { container: text, matches });
   }
   const [only] = running.values();
@@ -163,7 +163,7 @@ async function checkNotHost(text: string, container: Container): Promise<Contain
   if (!ofHost.includes(container.identity)) return container;
   throw hostError(
     "HOST_CONTAINER_IN_HOST_NETWORK",
-    `${text} uses the host's own network, which reaches the overlay by other means; only a container with a network namespace of its own can be attached`,
+    `${text} uses host networking, which reaches the mesh through the host; only containers with their own network namespace can be attached`,
     { container: text },
   );
 }
@@ -171,7 +171,7 @@ async function checkNotHost(text: string, container: Container): Promise<Contain
 function unknown(text: string): Error {
   return hostError(
     "HOST_CONTAINER_UNKNOWN",
-    `no running container, network namespace or process is called ${JSON.stringify(text)} (asked: /run/netns, processes, podman, docker, containerd)`,
+    `no running container, network namespace or process matches ${JSON.stringify(text)} (searched: /run/netns, processes, podman, docker, containerd)`,
     { container: text },
   );
 }

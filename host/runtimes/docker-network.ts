@@ -59,16 +59,17 @@ export async function ensureDockerNetwork(subnet: string): Promise<DockerNetwork
     if (present === undefined)
       return {
         state: "refused",
-        why: `Docker has a network ${weave} of another driver. Run docker network rm ${weave}`,
+        why: `Docker already has a network named ${weave} that uses a different driver. Run docker network rm ${weave}`,
       };
     const removed = await deleteNetwork(weave);
-    if (removed?.status !== 204) return refusal(`replace the network ${weave} of the old subnet ${present}`, removed);
+    if (removed?.status !== 204)
+      return refusal(`replace network ${weave}, which uses the old subnet ${present}`, removed);
   }
   // Specify the subnet, because Docker lets users choose addresses (`--ip`) only on a network with an explicit subnet.
   const IPAM = { Driver: weave, Config: [{ Subnet: subnet }] };
   const body = { Name: weave, CheckDuplicate: true, Driver: weave, IPAM };
   const made = await askDocker("/networks/create", { method: "POST", body, timeoutMs: dockerMs });
-  return made?.status === 201 ? { state: "made" } : refusal(`create the network ${weave}`, made);
+  return made?.status === 201 ? { state: "made" } : refusal(`create network ${weave}`, made);
 }
 
 export function hasDockerPlugin(): boolean {
@@ -129,6 +130,6 @@ function subnetOf({ text }: DockerAnswer): string | undefined {
 }
 
 function refusal(what: string, answer: DockerAnswer | undefined): DockerNetworkResult {
-  const text = answer === undefined ? "it did not answer" : (messageIn(answer.text) ?? answer.text);
-  return { state: "refused", why: `Docker did not ${what}: ${text}` };
+  const text = answer === undefined ? "no response" : (messageIn(answer.text) ?? answer.text);
+  return { state: "refused", why: `Docker failed to ${what}: ${text}` };
 }

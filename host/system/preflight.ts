@@ -18,7 +18,7 @@ export interface SystemRequirement {
 }
 
 const writableSettings =
-  "it is read-only: mount -o remount,rw /proc/sys; give a container --privileged, a systemd unit ProtectKernelTunables=no";
+  "it is read-only: run mount -o remount,rw /proc/sys, start the container with --privileged, or set ProtectKernelTunables=no in the systemd unit";
 const tunInContainer =
   'give the container /dev/net/tun: on Proxmox run pct set ID --dev0 /dev/net/tun; for LXC add "lxc.mount.entry = /dev/net/tun dev/net/tun none bind,create=file" to its configuration';
 
@@ -26,7 +26,11 @@ const tunInContainer =
 export async function checkRequirements(): Promise<readonly SystemRequirement[]> {
   const settingsError = await accessError("/proc/sys/net/ipv4/ip_forward", constants.W_OK);
   return [
-    { name: "root", met: process.geteuid?.() === 0, remedy: "run it as root: it changes the host's network" },
+    {
+      name: "root",
+      met: process.geteuid?.() === 0,
+      remedy: "run the command as root, because it changes the host's network configuration",
+    },
     {
       name: "/dev/net/tun",
       met: (await accessError("/dev/net/tun", constants.R_OK | constants.W_OK)) === undefined,
@@ -45,7 +49,7 @@ export async function assertRequirements(): Promise<readonly KernelOption[]> {
   const missing = (await checkRequirements()).filter((requirement) => !requirement.met);
   if (missing.length === 0) return assertKernel();
   const text = missing.map(({ name, remedy }) => `${name} (${remedy})`).join(", ");
-  throw hostError("HOST_REQUIREMENT_MISSING", `this host lacks ${text}`, {
+  throw hostError("HOST_REQUIREMENT_MISSING", `this host is missing ${text}`, {
     missing: missing.map(({ name }) => name).join(", "),
   });
 }

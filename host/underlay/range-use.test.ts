@@ -34,7 +34,7 @@ test.each<[string, string, Partial<RangeCheck>, conflicts: string[], widerRoutes
   ],
   ["a gateway", "ip route add 10.0.0.0/8 via 10.32.0.1 dev eth1 onlink", {}, ["the gateway 10.32.0.1"], [wideRoute]],
   ["the default gateway", "ip route add default via 10.32.0.1 dev eth1 onlink", {}, ["the gateway 10.32.0.1"], []],
-  ["a name server", wide, { nameServers }, ["the name server 10.32.0.2"], [wideRoute]],
+  ["a name server", wide, { nameServers }, ["the DNS server 10.32.0.2"], [wideRoute]],
   ["a container as name server", `${wide}; ip route add 10.32.0.0/13 dev weave`, { nameServers }, [], [wideRoute]],
   ["a peer", wide, { peers: ["10.0.0.3", "10.39.0.3", "fd00::1"] }, ["the other host at 10.39.0.3"], [wideRoute]],
 ])("%s", async (_, script, changes, conflicts, widerRoutes) => {

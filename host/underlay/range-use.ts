@@ -44,7 +44,7 @@ export async function readRangeUse(check: RangeCheck, netns?: string): Promise<R
   const defaults = await listRoutes({ family: "IPv4", table: mainTable, prefixLength: 0 }, netns);
   const machines = {
     "the gateway": [...routes, ...defaults].flatMap(({ gateway }) => gateway ?? []),
-    "the name server": check.nameServers.map(formatIpv4),
+    "the DNS server": check.nameServers.map(formatIpv4),
     "the other host at": check.peers,
   };
   for (const [role, addresses] of Object.entries(machines))
@@ -52,7 +52,7 @@ export async function readRangeUse(check: RangeCheck, netns?: string): Promise<R
       const ipv4 = parseIpv4(address);
       if (ipv4 === undefined || !cidrContains(range, ipv4)) continue;
       // A name server that the host reaches through the mesh is one of the containers.
-      if (role === "the name server" && isOverlayDevice((await routeTo(address, netns))?.device ?? "")) continue;
+      if (role === "the DNS server" && isOverlayDevice((await routeTo(address, netns))?.device ?? "")) continue;
       conflicts.push(`${role} ${address}`);
     }
   return { conflicts, widerRoutes };
@@ -65,5 +65,5 @@ async function isOnLink({ gateway, device }: OverlappingRoute, netns: string | u
 
 /** Explains what the wider routes mean for the user. */
 export function widerRoutesText(range: string, widerRoutes: readonly string[]): string {
-  return `the containers' range ${range} lies inside ${widerRoutes.join(" and ")}. That is harmless unless machines behind that route have addresses in ${range}`;
+  return `the container address range ${range} overlaps ${widerRoutes.join(" and ")}. This is harmless unless machines behind that route have addresses in ${range}`;
 }

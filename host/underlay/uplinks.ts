@@ -90,7 +90,7 @@ export async function readUplinks(family: IpFamily, netns?: string): Promise<Dis
     (prefix) => lengthOf(prefix) > 0,
   );
   if (exempt.length <= exemptMax) return { uplinks, exempt: [...localScopes[family], ...exempt] };
-  const surplus = `this host has ${exempt.length} ${family} routes, and the limit is ${exemptMax}`;
+  const surplus = `this host has ${exempt.length} ${family} routes, but the limit is ${exemptMax}`;
   return { ...noUplinks, obstacle: { code: "too-many-routes", detail: surplus } };
 }
 
@@ -127,7 +127,7 @@ function takerOfDefaultRoute(
     return lengthOf(prefix) <= defaultPieceLength && prefixContains(prefix, publicSample[family]);
   });
   const piece = wide.find(({ table, destination }) => table === mainTable && lengthOf(destination as Prefix) > 0);
-  if (piece) return `the route to ${piece.destination} takes the place of the default route`;
+  if (piece) return `the route to ${piece.destination} overrides the default route`;
   const isUplink = (device: string | undefined) => uplinks.some((uplink) => uplink.device === device);
   const own = uplinks.flatMap(({ addresses }) => addresses);
   const takes = (rule: RoutingRule) => {
@@ -146,5 +146,5 @@ function takerOfDefaultRoute(
     return route !== undefined || discards === true;
   };
   const rule = rules.find(takes);
-  return rule && `routing rule ${rule.priority} takes the place of the default route`;
+  return rule && `routing rule ${rule.priority} overrides the default route`;
 }

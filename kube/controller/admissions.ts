@@ -82,17 +82,17 @@ export class Admissions {
     const node = nodes.find((candidate) => candidate.key === key);
     if (!node) {
       const refusal = nodes.find(({ network }) => network?.reason === networkReasons.rangeRefused)?.network?.message;
-      return `the agent of its node to write the router's key on the Node${refusal ? `: ${refusal}` : ""}`;
+      return `the agent on its node to record the router's key in the Node object${refusal ? `: ${refusal}` : ""}`;
     }
     const hasRing = status.ipam.meshId !== null;
     if (view.fingerprint !== secret.recoveryKey && hasRing) throw otherMesh([node]);
-    if (view.fingerprint !== secret.recoveryKey) return "the router of its node to restart with the new token";
+    if (view.fingerprint !== secret.recoveryKey) return "the router on its node to restart with the new token";
     // Stop here if the router was ejected, because making it an admin by the recovery phrase (below) would undo that.
     if (view.members.some((member) => member.key === key && member.state === "removed"))
-      return "the router of its node to return with a new key";
+      return "the router on its node to rejoin with a new key";
     if (secret.invitation === undefined && !view.admin) {
       await router.call("POST /v1/members/recover", { phrase: secret.text });
-      return "the router of its node to become an admin";
+      return "the router on its node to become an admin";
     }
     const round = { secret, nodes, status, view, self: { key, name: asHostName(node.name) } };
     if (!hasRing) return secret.invitation === undefined ? this.#found(round) : this.#join(round);
@@ -110,7 +110,7 @@ export class Admissions {
     const holders = nodes.filter(({ key, meshId }) => key !== self.key && (meshId || (key && key === first)));
     if (holders.length > 0) {
       this.#withoutRingSince = undefined;
-      return `the records of a router on ${nodeNamesText(holders)}. Delete Nodes that are gone for good. If weave was removed from a node: kubectl annotate node NAME weave/mesh-id- weave/router-key-`;
+      return `the records held by a router on ${nodeNamesText(holders)}. Delete any Nodes that no longer exist. If weave was removed from a node, run kubectl annotate node NAME weave/mesh-id- weave/router-key-`;
     }
     this.#withoutRingSince ??= now();
     const hadFounder = (first ?? self.key) !== self.key;
@@ -122,14 +122,14 @@ export class Admissions {
     await this.#config.setFirst(self.key);
     await router.call("POST /v1/found");
     this.#options.report(event("info", "mesh-founded"));
-    return "the routers of the other nodes";
+    return "the routers on the other nodes";
   }
 
   async #join({ secret, nodes, status, self }: Round): Promise<Awaited> {
     if (this.#config.first !== self.key && !nodes.some(({ meshId }) => meshId)) await this.#config.setFirst(self.key);
     await this.#options.router.call("POST /v1/members/vouch", { token: secret.text, ...self });
     const targets = status.targets.map(({ target }) => target).join(", ") || "no address";
-    return `an admin of the mesh to admit the router of its node, which dials ${targets}. ${status.router.excluded ?? "An admin must be running"}`;
+    return `a mesh admin to admit the router on its node, which is dialling ${targets}. ${status.router.excluded ?? "An admin must be running"}`;
   }
 
   async #govern(round: Round): Promise<Awaited> {
@@ -140,7 +140,7 @@ export class Admissions {
     // node role), because the cluster could then eject it.
     if (view.admin && own?.cluster === null && !own.nodeRole) {
       await this.#options.router.call("POST /v1/members/nodes", { ...self, cluster });
-      return "the router of its node to become a node";
+      return "the router on its node to become a node";
     }
     const ours = view.members.filter((member) => member.cluster === cluster);
     const intruders = await this.#findIntruders(round, ours);
@@ -155,7 +155,7 @@ export class Admissions {
     const others = new Set(view.members.flatMap((member) => (isOutside(member, cluster) ? member.key : [])));
     const misfits = nodes.filter(({ key }) => key !== undefined && others.has(key));
     if (misfits.length === 0) return departing;
-    return `new keys of ${nodeNamesText(misfits)}, whose routers are members but not nodes of ${cluster}. If such a machine has its own router, run weave cluster leave and weave cluster join ${cluster} there. Otherwise eject it with weave host rm on an admin host; it then returns as a node`;
+    return `new keys for ${nodeNamesText(misfits)}, whose routers are members but not nodes of ${cluster}. If such a machine has its own router, run weave cluster leave and weave cluster join ${cluster} on it. Otherwise, remove it with weave host rm on an admin host, and it will rejoin as a node`;
   }
 
   /** Requests the admission of each host. A key that is refused does not delay the others. */
@@ -217,7 +217,7 @@ export class Admissions {
         event("error", "token-stolen", {
           node: name,
           key,
-          reason: "no Node ever named this member. weave status says how to replace the token",
+          reason: "no Node has ever referred to this member. Run `weave status` to see how to replace the token",
         }),
       );
     this.#reported.add(key);
@@ -263,7 +263,9 @@ export class Admissions {
         if (mayRun(host)) this.#departures.brake(now());
       }
     }
-    return this.#departures.arePending ? "the time to eject routers that no Node names" : undefined;
+    return this.#departures.arePending
+      ? "the grace period to expire before removing routers that have no Node"
+      : undefined;
   }
 }
 
@@ -271,7 +273,7 @@ export class Admissions {
 function otherCluster(earlier: readonly MemberView[]): Error {
   return kubeError(
     "KUBE_CONFIG_INVALID",
-    `another cluster uses this token: ${nodeNamesText(earlier)} joined as nodes of ${earlier[0]?.cluster} before this cluster did. Remove weave here, and install it with a token for another name. If they are former nodes or thieves, eject them with weave host rm`,
+    `another cluster is using this token: ${nodeNamesText(earlier)} joined as nodes of ${earlier[0]?.cluster} before this cluster did. Uninstall weave here and reinstall it with a token for a different cluster name. If they are former nodes or intruders, remove them with weave host rm`,
   );
 }
 
@@ -290,6 +292,6 @@ function clusterOf({ secret, view }: Round, own: MemberView | undefined): string
   if (cluster) return cluster;
   throw kubeError(
     "KUBE_CONFIG_INVALID",
-    `the cluster's invitation has expired or was cancelled, or its admin was dismissed. The nodes stay members. To add and remove nodes, ${newTokenAdvice.replace("NAME", own?.cluster ?? own?.nodeRole?.cluster ?? "NAME")}`,
+    `the cluster's invitation has expired or was removed, or the admin that created it was demoted. Existing nodes remain members. To add and remove nodes, ${newTokenAdvice.replace("NAME", own?.cluster ?? own?.nodeRole?.cluster ?? "NAME")}`,
   );
 }

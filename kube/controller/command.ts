@@ -64,7 +64,7 @@ function parseSite(text: string): readonly [node: string, address: string] {
   if (node === undefined || ip === undefined)
     throw invalidSetting(
       "--sites",
-      `${JSON.stringify(text)} is not a node's name and an IP address, such as server=203.0.113.1`,
+      `${JSON.stringify(text)} is not a node name and an IP address. Use a value such as server=203.0.113.1`,
     );
   return [node, ip];
 }

@@ -98,7 +98,7 @@ export class ClusterController {
     while (!this.#ended.signal.aborted) {
       const { term } = this.#lease;
       if (term && this.#nodes.isKnown) await this.#serve(() => this.#lease.term === term);
-      else this.#say(event("info", "waiting", { for: term ? "the list of Nodes" : "the Lease weave-controller" }));
+      else this.#say(event("info", "waiting", { for: term ? "the list of Nodes" : "the weave-controller Lease" }));
       await this.#sleep(reconcileEveryMs);
     }
   }
@@ -141,7 +141,7 @@ export class ClusterController {
 function failureOf(error: unknown): EventOutput {
   if (!(error instanceof WeaveError)) throw error;
   const { code, message: reason } = error;
-  if (code === "API_UNREACHABLE") return event("info", "waiting", { for: "the router of its node to start" });
+  if (code === "API_UNREACHABLE") return event("info", "waiting", { for: "the router on its node to start" });
   return code === "KUBE_CONFIG_INVALID" || code === "ADMIN_FULL"
     ? event("error", "nodes-not-admitted", { reason })
     : event("warn", "request-failed", { code, reason });

@@ -72,6 +72,6 @@ export class MeshConfig {
 export function otherMesh(nodes: readonly NodeFacts[]): Error {
   return kubeError(
     "KUBE_CONFIG_INVALID",
-    `the routers of ${nodeNamesText(nodes)} are in another mesh than the Secret's. ${lostSecretAdvice}. If you deleted /var/lib/weave there: kubectl annotate nodes --all weave/mesh-id-`,
+    `the routers on ${nodeNamesText(nodes)} belong to a different mesh than the Secret. ${lostSecretAdvice}. If you deleted /var/lib/weave on those nodes, run kubectl annotate nodes --all weave/mesh-id-`,
   );
 }

@@ -82,7 +82,7 @@ export class NodeKeeper {
   async #markUnready(nodes: readonly Node[], routers: readonly KubePod[] | undefined): Promise<void> {
     if (routers === undefined) return;
     for (const node of this.#unready.update(this.#options.now(), nodes, routers)) {
-      const message = `weave's router on this node is not ready. Describe its pod in the namespace ${this.#options.namespace}`;
+      const message = `the weave router on this node is not ready. Run kubectl describe on its pod in namespace ${this.#options.namespace}`;
       const status = { conditions: [networkConditionOf("True", networkReasons.routerNotReady, message)] };
       await this.#patch(node, { subresource: "/status", patch: { status } }, "router-not-ready");
     }
@@ -93,19 +93,21 @@ export class NodeKeeper {
     const names = nodes.map(({ metadata }) => metadata.name).toSorted();
     const warnings = [...sites.keys()]
       .filter((name) => !names.includes(name))
-      .map((name) => `the chart's value sites names ${name}, which is not a Node. The Nodes are ${abridged(names, 8)}`);
+      .map(
+        (name) => `the chart's sites value refers to ${name}, which is not a Node. The Nodes are ${abridged(names, 8)}`,
+      );
     const byKey = Map.groupBy(nodes.map(nodeFacts), ({ key }) => key);
     for (const node of nodes) {
       const { name, key } = nodeFacts(node);
       if (siteAddresses(node).length === 0) {
-        warnings.push(`start the kubelet of ${name} with --cloud-provider=external and --node-ip`);
+        warnings.push(`start the kubelet on ${name} with --cloud-provider=external and --node-ip`);
         continue;
       }
       const present = nodeIpsOf(node);
       const claimed = claimedAddresses(node);
       const isNew = key !== undefined && claimed.length > 0 && !areSameItems(claimed, present);
       const unverifiedReason = isNew ? await this.#unverifiedReason(key, claimed, byKey.get(key) ?? []) : "";
-      if (unverifiedReason !== "") warnings.push(`${name} waits for its address: ${unverifiedReason}`);
+      if (unverifiedReason !== "") warnings.push(`${name} is waiting for its address: ${unverifiedReason}`);
       const change = addressChange(node, isNew && unverifiedReason === "" ? claimed : present, sites.get(name));
       if (change) await this.#patch(node, change, change.patch.spec ? "node-initialized" : "node-addresses-set");
     }
@@ -120,7 +122,7 @@ export class NodeKeeper {
    */
   async #unverifiedReason(key: PeerKey, addresses: readonly string[], withKey: readonly NodeFacts[]): Promise<string> {
     const names = withKey.map(({ name }) => name);
-    if (names.length > 1) return `the Nodes ${names.join(", ")} name the same router. Delete the false one`;
+    if (names.length > 1) return `Nodes ${names.join(", ")} refer to the same router. Delete the one that is wrong`;
     try {
       const { peer } = await this.#deps.explain(key);
       for (const address of addresses) {

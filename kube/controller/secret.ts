@@ -16,9 +16,9 @@ export interface Secret {
 }
 
 export const newTokenAdvice =
-  "run `weave invite --cluster NAME` on an admin host, and give the cluster its token: by `helm upgrade` with the value join, or by `weave cluster k3s --token TOKEN`";
+  "run `weave invite --cluster NAME` on an admin host and pass the token to the cluster, either as the join value in `helm upgrade` or with `weave cluster k3s --token TOKEN`";
 
-export const lostSecretAdvice = `Restore the Secret from your backup. To replace it: if the cluster joined its mesh, ${newTokenAdvice}. If it founded the mesh, run \`weave admin rotate\` in the controller's pod, run the command that it prints on all other hosts, and move the new recovery phrase from its file into the Secret`;
+export const lostSecretAdvice = `Restore the Secret from a backup, or replace it as follows. If the cluster joined an existing mesh, ${newTokenAdvice}. If the cluster bootstrapped the mesh, run \`weave admin rotate\` in the controller's pod, run the command that it prints on all other hosts, and move the new recovery phrase from its file into the Secret`;
 
 /** @throws KUBE_CONFIG_INVALID */
 export function readSecret(file: string): Secret {
@@ -27,7 +27,7 @@ export function readSecret(file: string): Secret {
     text = readFileSync(file, "utf8").trim();
   } catch (error) {
     throw invalid(
-      `cannot read the Secret (${(error as Error).message}). For a new mesh, create it: kubectl -n weave create secret generic weave-admin --from-literal=secret="$(head -c 32 /dev/urandom | base64)". Was it deleted? ${lostSecretAdvice}`,
+      `cannot read the Secret (${(error as Error).message}). For a new mesh, create it: kubectl -n weave create secret generic weave-admin --from-literal=secret="$(head -c 32 /dev/urandom | base64)". Was the Secret deleted? ${lostSecretAdvice}`,
     );
   }
   return isMeantAsToken(text) ? tokenIn(text) : phraseIn(text);
@@ -45,7 +45,7 @@ export function isMeantAsToken(text: string): boolean {
 export function tokenIn(text: string): Secret {
   const token = parseToken(text);
   if (!token?.range || token.secret.length === 0)
-    throw invalid(`the token is damaged, or is not for a cluster: ${newTokenAdvice}`);
+    throw invalid(`the token is damaged or is not for a cluster: ${newTokenAdvice}`);
   return {
     text,
     recoveryKey: token.recoveryKey,

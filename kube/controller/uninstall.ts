@@ -37,7 +37,7 @@ export async function markNodesForUninstall({ server, now, sleep, report }: Unin
     );
     if (unmarked.length + silent.length === 0) return report(event("info", "nodes-marked"));
     if (now() >= deadline) {
-      const reason = `the agents of ${nodeNamesText(silent)} did not answer. If one of them is a host of the mesh, run weave cluster leave there`;
+      const reason = `the agents on ${nodeNamesText(silent)} did not respond. If any of these nodes is also a mesh host, run weave cluster leave on it`;
       return report(event("warn", "nodes-marked", { reason }));
     }
     await sleep(roundMs);

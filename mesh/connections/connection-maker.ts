@@ -297,7 +297,7 @@ export class ConnectionMaker {
     resolving.ownCandidates = resolved.length;
     resolving.nextCandidate = 0;
     if (endpoints.length === 0) {
-      this.#failed(now, resolving, { code: "unreachable", message: "the name has no address", byRemote: false });
+      this.#failed(now, resolving, { code: "unreachable", message: "the name does not resolve", byRemote: false });
       return;
     }
     resolving.state = "waiting";
@@ -414,7 +414,7 @@ export class ConnectionMaker {
     ]) {
       if (due.dueAt > now || due.state === "connected" || due.state === "dialing") continue;
       if (due.state === "resolving") {
-        this.#failed(now, due, { code: "unreachable", message: "the name did not resolve in time", byRemote: false });
+        this.#failed(now, due, { code: "unreachable", message: "the DNS lookup timed out", byRemote: false });
         continue;
       }
       if (this.tokenTargets.rests(due)) {

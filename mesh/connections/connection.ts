@@ -309,7 +309,7 @@ export class Connection {
       return;
     }
     this.#reader.push(bytes);
-    if (this.#reader.unreadBytes > pausedBytesMax) this.close(now, "slow", "the peer keeps exceeding its budget");
+    if (this.#reader.unreadBytes > pausedBytesMax) this.close(now, "slow", "the peer keeps exceeding its rate limit");
   }
 
   /** Reads the frames that have waited for the peer's budget, if the pause is over. Call it before `wake`. */
@@ -347,7 +347,7 @@ export class Connection {
   socketClosed(now: Millis, reason: string, tunnelCode?: TunnelCode): void {
     const code = tunnelCode ?? (this.state === "connecting" ? "unreachable" : "lost");
     if (this.tunnel && this.state === "handshaking" && !this.#channel)
-      this.close(now, "tunnel-failed", `no router answers at ${this.address}: ${reason}`);
+      this.close(now, "tunnel-failed", `no router is responding at ${this.address}: ${reason}`);
     else this.#end(now, { code, message: printable(reason, reasonBytesMax), byRemote: false });
   }
 
@@ -386,14 +386,14 @@ export class Connection {
   /** Handles due deadlines; call it at `wakeAt`. Returns true if the peer's answer to a liveness check is overdue. */
   wake(now: Millis): boolean {
     const { bytes, since } = this.#backlog;
-    if (this.state === "connecting") this.close(now, "unreachable", "no answer to the dial");
+    if (this.state === "connecting") this.close(now, "unreachable", "the connection attempt timed out");
     else if (this.state !== "active") this.close(now, "timeout");
     else if (bytes > backlogBytesMax || now >= since + backlogMs)
-      this.close(now, "slow", "the peer does not take our data");
+      this.close(now, "slow", "the peer is not reading the data sent to it");
     if (this.state !== "active") return false;
     const due = this.heartbeat.wake(now);
     const silentSeconds = Math.round((now - this.heartbeat.heardAt) / 1_000);
-    if (due === "dead") this.close(now, "timeout", `nothing was heard for ${silentSeconds} s`);
+    if (due === "dead") this.close(now, "timeout", `nothing was received for ${silentSeconds} s`);
     if (due === "ping") this.ping(now);
     return due === "overdue";
   }
@@ -476,7 +476,7 @@ export class Connection {
       if (arrived) this.#reader.push(arrived);
       const next = this.#reader.next(this.state === "handshaking" ? handshakeFrameBytesMax : frameBytesMax);
       if (next.kind === "more") return undefined;
-      if (next.kind === "oversized") return failed("a frame is longer than allowed");
+      if (next.kind === "oversized") return failed("a frame exceeds the maximum length");
       const announced = this.#announced;
       return announced ? ok({ kind: "batch", announced, bytes: next.bytes }) : decodeControl(next.bytes);
     } catch (error) {
@@ -545,10 +545,10 @@ export class Connection {
   #control(now: Millis, control: Control): string | undefined {
     if (!this.#expects(control.kind)) return `an unexpected ${control.kind}`;
     if (control.kind === "receipt")
-      return this.#datagrams?.receipt(now, control.clock) ? undefined : "no receipt is due";
+      return this.#datagrams?.receipt(now, control.clock) ? undefined : "an unexpected receipt";
     if (control.kind === "datagrams") {
       this.#announced = control;
-      return this.isTcp ? undefined : "datagrams in a connection by datagrams";
+      return this.isTcp ? undefined : "datagrams tunnelled over a datagram connection";
     }
     const refusal = control.kind === "proof" ? this.#proofReceived(now, control) : undefined;
     if (refusal) this.close(now, refusal);

@@ -145,7 +145,7 @@ export class DatagramTransport {
     if (this.#acceptedAt.has(peer)) return undefined;
     this.#acceptedAt.set(peer, now);
     const accepted = this.#socketsOf(peer, false);
-    if (accepted.length >= acceptedPerPeerMax) this.#end(accepted[0] as Socket, "the peer made another connection");
+    if (accepted.length >= acceptedPerPeerMax) this.#end(accepted[0] as Socket, "the peer opened another connection");
     return this.#add(accept(), peer, segment.stream, false);
   }
 

@@ -69,7 +69,7 @@ export class DuplicateConnections {
   /** Accepts, closes or probes the newly authenticated `fresh`. `others` are the other connections to the same peer. */
   authenticated(now: Millis, fresh: Connection, others: readonly Connection[]): void {
     if (others.length >= connectionsPerPeerMax) {
-      fresh.close(now, "rate-limited", "too many connections of the same identity are open");
+      fresh.close(now, "rate-limited", "too many connections with the same identity are open");
       return;
     }
     const earlierLaunch = others.find((connection) => !sameLaunch(connection, fresh));
@@ -134,7 +134,7 @@ export class DuplicateConnections {
   #probe(now: Millis, old: Connection, fresh: Connection, isRepeated = false): void {
     const peer = (fresh.remote as { key: PeerKey }).key;
     if (this.#probes.has(peer)) {
-      fresh.close(now, "rate-limited", "another connection of the same identity is being examined");
+      fresh.close(now, "rate-limited", "another connection with the same identity is being checked");
       return;
     }
     const wantsLaunch = !sameLaunch(old, fresh);
@@ -155,7 +155,7 @@ export class DuplicateConnections {
     const isFreshAlive = sameLaunch(old, fresh) || answered.has(fresh);
     if (isFreshAlive && !answered.has(old)) this.#replace(now, probe);
     // Closing the fresh connection calls `ended`, which removes the probe.
-    else fresh.close(now, "lost", "it does not answer");
+    else fresh.close(now, "lost", "the peer is not responding");
   }
 
   /** Accepts the fresh connection in place of the old one, which has ended or did not answer. */

@@ -121,7 +121,7 @@ export class Admin {
     if (request.kind === "eject" && this.#membership.isAdmin(request.peer)) return mustBeDismissed(request);
     return changeRefused(
       "NOT_AN_ADMIN",
-      `${text}. No admin is reachable now. To make this host an admin, run weave admin add, which needs the recovery phrase`,
+      `${text}. No admin is currently reachable. To make this host an admin, run weave admin add, which requires the recovery phrase`,
     );
   }
 
@@ -333,7 +333,7 @@ export class Admin {
     )
       return changeRefused(
         "ADMIN_FULL",
-        `${statement.open.length - 1} invitations are open: cancel some with weave invite rm ID`,
+        `${statement.open.length - 1} invitations are already open; remove some with weave invite rm ID`,
       );
     this.#sign([statement]);
     return changeDone;
@@ -341,12 +341,12 @@ export class Admin {
 
   #cancel(key: PeerKey): MembersReply {
     const invitation = this.#membership.invitations().find((open) => open.key === key);
-    if (!invitation) return changeRefused("INVITATION_UNKNOWN", "no such invitation is open");
+    if (!invitation) return changeRefused("INVITATION_UNKNOWN", "no such open invitation");
     const statement = this.#invitationsWith(without(key), invitation.issuer === this.#self ? [] : [invitation]);
     if (statement.cancelled.length > invitationsMax)
       return changeRefused(
         "ADMIN_FULL",
-        "this admin cannot cancel more invitations: run the command on the admin that issued the invitation",
+        "this admin cannot remove any more invitations; run the command on the admin that created the invitation",
       );
     this.#sign([statement]);
     return changeDone;
@@ -364,7 +364,7 @@ export class Admin {
     if (this.#membership.shortIds.isTaken(peer))
       return changeRefused(
         "API_REQUEST_INVALID",
-        `cannot admit ${name}: another host has its short id. Give the node a new key`,
+        `cannot admit ${name}: another host has the same short id. Give the node a new key`,
       );
     if (this.#isFull()) return full;
     const before = this.#statementOf({ peer, name: this.#membership.freeNameFor(peer, name, cluster) });
@@ -388,7 +388,10 @@ export class Admin {
     const ejection = this.#membership.standingOf(host.peer).proof.at(-1);
     if (!ejection || this.#membership.isMember(host.peer)) return changeDone;
     const admin = this.#membership.nameOf(ejection.author);
-    return changeRefused("EJECTED_BY_ANOTHER", `the admin ${admin} ejected ${host.name}: run the command there too`);
+    return changeRefused(
+      "EJECTED_BY_ANOTHER",
+      `admin ${admin} also removed ${host.name}; run the command on that admin too`,
+    );
   }
 
   #rename({ peer, name }: NamedPeer): MembersReply {
@@ -398,10 +401,10 @@ export class Admin {
     if (!isHostName(name))
       return changeRefused(
         "API_REQUEST_INVALID",
-        `${JSON.stringify(name)} is not a valid name. Use 1 to 63 letters, digits, - _ . and begin and end with a letter or digit`,
+        `${JSON.stringify(name)} is not a valid name. Use 1 to 63 letters, digits, hyphens, underscores or dots, starting and ending with a letter or digit`,
       );
     if (this.#membership.freeNameFor(peer, name) !== name)
-      return changeRefused("HOST_NAME_TAKEN", `another host is called ${name}. Rename or remove it first`);
+      return changeRefused("HOST_NAME_TAKEN", `another host is already named ${name}. Rename or remove it first`);
     if (naming.name === name) return changeDone;
     // The rename copies this admin's existing statement about the host. That statement may be an ejection, which has no
     // effect while the host is an admin. The rename must not turn it into an admission.
@@ -443,7 +446,7 @@ export class Admin {
     // Ejecting a cluster's node never cancels the invitation, because the cluster's other nodes depend on it.
     const keepsToken = host.keepsToken === true || this.#membership.standingOf(host.peer).terms.cluster !== undefined;
     if (host.peer === this.#self)
-      return changeRefused("HOST_IS_SELF", "an admin cannot eject itself: run the command on another admin");
+      return changeRefused("HOST_IS_SELF", "an admin cannot remove itself; run the command on another admin");
     if (this.#membership.isAdmin(host.peer)) return mustBeDismissed(host);
     const ejection = this.#ejectionOf(host, host.releaseSeconds, keepsToken);
     if (!this.#hasRoomFor([ejection])) return noRoomToEject;
@@ -465,7 +468,7 @@ export class Admin {
       this.#sign([hasForgettableTerms(ejection) ? { ...ejection, pinned: true } : ejection]);
     return cancelled.ok
       ? changeDone
-      : changeRefused(cancelled.code, `${host.name} is ejected, but its token is still valid: ${cancelled.message}`);
+      : changeRefused(cancelled.code, `${host.name} was removed, but its token is still valid: ${cancelled.message}`);
   }
 
   /** Returns a new admission of the host, which repeats the name and the terms that the host had. */
@@ -486,14 +489,14 @@ export class Admin {
     if (this.#membership.wasAdmin(this.#self) && this.#membership.standingOf(this.#self).state === "removed")
       return changeRefused(
         "NOT_AN_ADMIN",
-        "this admin was ejected, so its key may be stolen: run weave reset and join again first",
+        "this admin was removed, so its key may have been stolen; run weave reset and rejoin the mesh first",
       );
     if (dismiss.includes(this.#self))
-      return changeRefused("HOST_IS_SELF", "a host cannot dismiss itself: run the command on another host");
+      return changeRefused("HOST_IS_SELF", "a host cannot demote itself; run the command on another host");
     if (!this.#hasPlace) return noPlace;
     const stranger = dismiss.find((peer) => !this.#membership.wasAdmin(peer));
     if (stranger)
-      return changeRefused("NOT_AN_ADMIN", `cannot dismiss ${this.#membership.nameOf(stranger)}: it is not an admin`);
+      return changeRefused("NOT_AN_ADMIN", `cannot demote ${this.#membership.nameOf(stranger)}: it is not an admin`);
     const wasDismissed = this.#membership.dismissals().has(this.#self);
     this.#context.write(recoveryKey, [this.#ownAppointment()]);
     // The dismissal deleted this host's invitations and floor, so older lists and admissions could now be replayed.
@@ -561,23 +564,23 @@ export class Admin {
 
 const noPlace = changeRefused(
   "ADMIN_FULL",
-  `the mesh has had ${adminsMax} admins, which is its limit: run the command on one of them`,
+  `the mesh has reached its lifetime limit of ${adminsMax} admins; run the command on an existing admin`,
 );
 const tooManyNetworks = changeRefused(
   "API_REQUEST_INVALID",
-  "a host's record has no room for so many networks: name fewer, or allow all",
+  "too many networks to fit in a host's record; specify fewer, or allow all networks",
 );
 const full = changeRefused(
   "ADMIN_FULL",
-  `this admin has admitted ${admissionsMax} hosts, which is its limit: make another host an admin with weave admin add`,
+  `this admin has reached its limit of ${admissionsMax} admitted hosts; make another host an admin with weave admin add`,
 );
 const noRoomToEject = changeRefused(
   "ADMIN_FULL",
-  `this admin has reached its limit of ${statementsMax} records: run the command on another admin, or make one with weave admin add`,
+  `this admin has reached its limit of ${statementsMax} records; run the command on another admin, or add one with weave admin add`,
 );
 
 function displacedAdminWarning({ name }: NamedPeer): string {
-  return `the mesh has had ${adminsMax} admins, which is its limit, so it has forgotten that ${name} was one. The addresses that ${name} assigned may have lost their owners: check weave status ipam`;
+  return `the mesh has reached its lifetime limit of ${adminsMax} admins, so it no longer records that ${name} was an admin. Address ranges that ${name} assigned may no longer have an owner; check weave status ipam`;
 }
 
 function renamed(statement: HostStatement, name: string): HostStatement {
@@ -598,13 +601,13 @@ function without(key: PeerKey): InvitationsChange {
 }
 
 function mustBeDismissed({ name }: NamedPeer): MembersReply {
-  return changeRefused("HOST_IS_ADMIN", `${name} is an admin: dismiss it first with weave admin rm HOST`);
+  return changeRefused("HOST_IS_ADMIN", `${name} is an admin; demote it first with weave admin rm HOST`);
 }
 
 function admissionUnknown({ name }: NamedPeer): MembersReply {
   const host = name || "the host";
   return changeRefused(
     "ADMISSION_UNKNOWN",
-    `cannot admit ${host} again: this admin has not received its admission, and so does not know which networks it may use. Repeat the command when this admin is connected to the other hosts. If that does not help, run weave reset on ${host}, and join with a new token`,
+    `cannot readmit ${host}: this admin has not received the host's admission record, so it does not know which networks the host may use. Try again when this admin is connected to the other hosts. If that does not help, run weave reset on ${host} and join with a new token`,
   );
 }

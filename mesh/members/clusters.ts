@@ -22,14 +22,14 @@ export function clusterNameRefusal(membership: Membership, cluster: string, seco
   if (cluster === foundingCluster && membership.admins().some(isNode))
     return changeRefused(
       "CLUSTER_NAME_TAKEN",
-      `the cluster ${cluster} founded this mesh. Give another cluster another name`,
+      `cluster ${cluster} bootstrapped this mesh. Choose a different name for the new cluster`,
     );
   const open = membership.invitations().find(({ terms, expires }) => terms.cluster === cluster && expires > seconds);
   return (
     open &&
     changeRefused(
       "CLUSTER_NAME_TAKEN",
-      `the cluster ${cluster} has an invitation. Give another cluster another name. To replace the token of ${cluster}, run weave invite --cluster ${cluster} --replace`,
+      `cluster ${cluster} already has an invitation. To add another cluster, choose a different name. To replace the token for ${cluster}, run weave invite --cluster ${cluster} --replace`,
     )
   );
 }
@@ -43,17 +43,20 @@ export function adminForCluster(
 ): PeerKey | MembersReply {
   const open = membership.invitations().find(({ key }) => key === invitation);
   if (open?.terms.cluster === undefined)
-    return changeRefused("INVITATION_UNKNOWN", "the cluster's invitation was cancelled, or its admin was dismissed");
+    return changeRefused(
+      "INVITATION_UNKNOWN",
+      "the cluster's invitation was removed, or the admin that created it was demoted",
+    );
   if (!ejects && !membership.invitation(invitation))
     return changeRefused(
       "ADMIN_FULL",
-      `the cluster's invitation admits no more nodes. On an admin, run weave invite --cluster ${open.terms.cluster} --replace`,
+      `the cluster's invitation cannot admit any more nodes. On an admin host, run weave invite --cluster ${open.terms.cluster} --replace`,
     );
   const admin = ejects ? open.issuer : decidingAdmin(open, reachableAdmins);
   if (reachableAdmins.includes(admin)) return admin;
   return changeRefused(
     "ADMIN_UNREACHABLE",
-    `the admin ${membership.nameOf(admin)} ${ejects ? "ejects" : "admits"} this cluster's nodes, and is not reachable`,
+    `admin ${membership.nameOf(admin)}, which ${ejects ? "removes" : "admits"} this cluster's nodes, is not reachable`,
   );
 }
 
@@ -73,7 +76,7 @@ export function nodeKeyRefusal(membership: Membership, node: NamedPeer, cluster:
   return changeRefused(
     "NODE_KEY_REFUSED",
     membership.standingOf(node.peer).state === "removed"
-      ? `the key of ${node.name} was ejected. If the node does not return with a new key by itself, run weave status there`
-      : `the key of ${node.name} was in the mesh outside the cluster ${cluster}. To admit it, ${formerMemberRemedy}`,
+      ? `the key of ${node.name} was removed from the mesh. If the node does not automatically rejoin with a new key, run weave status on it`
+      : `the key of ${node.name} was previously used in the mesh outside cluster ${cluster}. To admit the node, ${formerMemberRemedy}`,
   );
 }

@@ -134,7 +134,11 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
     "DELETE /v1/members/invitations/{id}": async ({ id }) => {
       const found = parts.status().invitations.find(({ invitation }) => shortId(invitation) === id);
       if (!found)
-        throw apiError("INVITATION_UNKNOWN", `no invitation ${id} is open; weave invite ls lists them`, { id });
+        throw apiError(
+          "INVITATION_UNKNOWN",
+          `no open invitation has the id ${id}; run weave invite ls to list invitations`,
+          { id },
+        );
       return declare({ kind: "cancel-invitation", invitation: found.invitation });
     },
     "POST /v1/members/admit": ({ peer }) => declare({ kind: "admit", ...hostCalled(parts, peer, true) }),
@@ -150,7 +154,7 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
     "POST /v1/members/vouch": async ({ token: text, key, name, ejects }) => {
       const token = parseToken(text);
       if (!token || token.recoveryKey !== parts.status().recoveryKey)
-        throw invalidField("token", "not a token of this mesh");
+        throw invalidField("token", "the token does not belong to this mesh");
       await parts.request({
         kind: "vouch",
         secret: token.secret,
@@ -235,19 +239,25 @@ function hostToRename(parts: MembersOperations, peer: string, name: string): Pee
  */
 function invitationToReplace(parts: MembersOperations, cluster: string | undefined) {
   if (cluster === undefined)
-    throw invalidField("replace", "only a cluster's token can be replaced. Name the cluster, or cancel the invitation");
+    throw invalidField(
+      "replace",
+      "only a cluster's token can be replaced. Specify the cluster, or remove the invitation",
+    );
   const open = parts.status().invitations.find(({ terms }) => terms.cluster === cluster);
   return open && { ...open, seconds: open.expires === neverExpires ? Infinity : open.expires - parts.seconds() };
 }
 
 function assertClusterName(cluster: string): void {
   if (!isClusterName(cluster))
-    throw invalidField("cluster", `${cluster} is not a valid name. Use 1 to 63 lower-case letters, digits and -`);
+    throw invalidField("cluster", `${cluster} is not a valid name. Use 1 to 63 lowercase letters, digits or hyphens`);
 }
 
 function assertHasRing(parts: MembersOperations): void {
   if (!parts.range())
-    throw apiError("NOT_A_MEMBER", "this host is not a part of a mesh yet. weave status shows what it waits for");
+    throw apiError(
+      "NOT_A_MEMBER",
+      "this host is not part of a mesh yet. Run `weave status` to see what it is waiting for",
+    );
 }
 
 function membersView(parts: MembersOperations): MembersView {

@@ -378,7 +378,7 @@ test("a cluster is told why it cannot admit a key that was in the mesh outside i
     .answer({ kind: "admit-node", peer, name: "host", cluster: "shop" });
   expect(reply).toMatchObject({
     code: "NODE_KEY_REFUSED",
-    message: expect.stringContaining("outside the cluster shop"),
+    message: expect.stringContaining("outside cluster shop"),
   });
 });
 
@@ -1012,7 +1012,7 @@ test.each([
   ["member", "orphan", ["no longer members"]],
   ["lockedOut", "member", ["members again"]],
   ["lockedOut", "ejected", []],
-  ["lockedOut", "orphan", ["forgotten"]],
+  ["lockedOut", "orphan", ["no longer records"]],
 ] as const)("an omitted statement (%s) about a host that ends up as %s warns of %j", (fate, state, phrases) => {
   const { membership } = meshWith(...states[state](noTerms));
   expect(lossWarnings([about(fates[fate])], membership)).toEqual(phrases.map((text) => expect.stringContaining(text)));
@@ -1020,14 +1020,14 @@ test.each([
 
 test.each<[string, Signed[], RegExp]>([
   ["a member", [["second", about()]], /no longer members: .*\bhost\b.* weave join/],
-  ["a departure", [["second", about(fates.left)]], /forgotten that these hosts left or were ejected: host\./],
+  ["a departure", [["second", about(fates.left)]], /no longer records that these hosts left or were removed: host\./],
   [
     "an ejection in a mesh with a password",
     [
       ["recoveryKey", about()],
       ["second", about(fates.lockedOut)],
     ],
-    /members again: host\. Eject/,
+    /members again: host\. Remove/,
   ],
 ])("a successor that has no room for %s dismisses the admin, and says what it lost", (_, records, warning) => {
   const admin = new Host(1, { found: recoveryKey });

@@ -479,7 +479,7 @@ test("a cluster's token admits and ejects its own nodes, and has no power over o
   node.exchange(admin);
   node.wait();
   expect([vouch(second), vouch(second, true)]).toEqual(["NODE_KEY_REFUSED", "done"]);
-  expect(node.lastRefusal).toContain("was ejected");
+  expect(node.lastRefusal).toContain("was removed from the mesh");
 });
 
 test("a node without the token cannot turn an admission that it relays into an ejection", () => {
@@ -658,7 +658,7 @@ test("a member judges an invitation by its issuer's clock, and names both clocks
   member.exchange(admin);
   expect(joiner.meet(member)[1]).toBe("invitation-expired");
   expect(member.members.expiryText(joiner.members.credentials())).toBe(
-    "the invitation expired at 2030-01-01 01:00:00 UTC by the clock of the admin that made it; the clock of the refusing host shows 2030-01-04 00:00:00 UTC",
+    "the invitation expired at 2030-01-01 01:00:00 UTC according to the admin that created it; the rejecting host's clock shows 2030-01-04 00:00:00 UTC",
   );
   member.clocksAheadMs.set(admin.key, -3 * dayMs);
   expect(joiner.meet(member)[1]).toBe("admission-pending");

@@ -721,15 +721,15 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
 
 const meshIsOpen = changeRefused(
   "MESH_HAS_PASSWORD",
-  "this mesh is open. Add a host with `weave launch --open HOST`. For invitations and encryption, run `weave reset` on all hosts and start a new mesh with `weave launch`",
+  "this mesh is open. Add a host with `weave launch --open HOST`. To use invitations and encryption, run `weave reset` on all hosts and start a new mesh with `weave launch`",
 );
 const meshHasPassword = changeRefused(
   "MESH_HAS_PASSWORD",
-  "this mesh has a password, so every host has all rights. Add a host with `weave launch --password-file FILE HOST`, or replace the password with invitations: `weave admin rotate`",
+  "this mesh has a password, so every host has full privileges. Add a host with `weave launch --password-file FILE HOST`, or switch to invitations with `weave admin rotate`",
 );
 const limitIsFull = changeRefused(
   "API_REQUEST_INVALID",
-  "this host cannot accept so many single networks. Use weave network accept --all",
+  "this host cannot accept that many individual networks. Use weave network accept --all",
 );
 const keyNotFound = changeRefused(
   "RECOVERY_KEY_UNKNOWN",

@@ -183,14 +183,14 @@ testVariants(
   "a host's root is told its limit, and never takes an admin's confinement for one",
   ({ token, granted }: Omit<Facts, "accepted">) => {
     const text = ownNetworksText({ limit: networksView(listed(token)), networks: networksView(listed(granted)) });
-    return text?.match(/limit is .*, and only its root|no limit/)?.[0] ?? "nothing";
+    return text?.match(/limited to .*, and only root|no limit/)?.[0] ?? "nothing";
   },
   { token: [shared], granted: [shared] },
-  "limit is shared, and only its root",
+  "limited to shared, and only root",
   [
     ["token", "all", "no limit"],
-    ["token", [shared, backups], "limit is shared, backups, and only its root"],
-    ["token", [{ ...backups, name: "shared, and only its root" }], "limit is NETWORK, and only its root"],
-    ["granted", "all", "limit is shared, and only its root"],
+    ["token", [shared, backups], "limited to shared, backups, and only root"],
+    ["token", [{ ...backups, name: "shared, and only root" }], "limited to NETWORK, and only root"],
+    ["granted", "all", "limited to shared, and only root"],
   ],
 );

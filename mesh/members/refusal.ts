@@ -47,7 +47,7 @@ export function expiryText(mesh: MemberRecords, credentials: Uint8Array, seconds
   const open = shown && mesh.membership.invitation(shown.invitation);
   if (!open) return undefined;
   const time = (unixTime: number) => `${new Date(1_000 * unixTime).toISOString().slice(0, 19).replace("T", " ")} UTC`;
-  return `the invitation expired at ${time(open.expires)} by the clock of the admin that made it; the clock of the refusing host shows ${time(seconds)}`;
+  return `the invitation expired at ${time(open.expires)} according to the admin that created it; the rejecting host's clock shows ${time(seconds)}`;
 }
 
 /**

@@ -129,23 +129,23 @@ export function lossWarnings(omitted: readonly HostStatement[], after: Membershi
   const warningAbout = (isAffected: (statement: HostStatement) => boolean, what: string, remedy: string) => {
     const names = omitted.filter(isAffected).map(({ name }) => name);
     if (names.length === 0) return [];
-    return `the new admin has no room for all hosts' records, so ${what}: ${abridged(names, namesShown)}. ${remedy}`;
+    return `the new admin cannot store the records of all hosts, so ${what}: ${abridged(names, namesShown)}. ${remedy}`;
   };
   return [
     warningAbout(
       (statement) => isAdmission(statement) && !after.isMember(statement.peer),
       "these offline hosts are no longer members",
-      "If the old admin was stolen, the thief may have invented most of them. To admit a real one again, run weave invite here and weave join TOKEN on that host",
+      "If the old admin was compromised, most of them may be fake. To readmit a legitimate host, run weave invite here and weave join TOKEN on that host",
     ),
     warningAbout(
       (statement) => !isAdmission(statement) && after.isMember(statement.peer),
-      "these ejected hosts are members again",
-      "Eject them with weave host rm",
+      "these removed hosts are members again",
+      "Remove them with weave host rm",
     ),
     warningAbout(
       (statement) => !isAdmission(statement) && !after.isMember(statement.peer) && !after.ejectionOf(statement.peer),
-      "it has forgotten that these hosts left or were ejected",
-      "They need a token to join again. If weave status ipam still shows addresses of one, reclaim them with weave host rm",
+      "it no longer records that these hosts left or were removed",
+      "They need a token to rejoin. If weave status ipam still shows addresses for any of them, reclaim the addresses with weave host rm",
     ),
   ].flat();
 }
@@ -160,6 +160,6 @@ export function absenceWarnings(after: Membership, { present }: Succession): rea
     .map((peer) => after.nameOf(peer));
   if (names.length === 0) return [];
   return [
-    `these ephemeral hosts are unreachable, and stay members until they time out: ${abridged(names, namesShown)}. If this host was offline, they may have left long ago. Remove those with weave host rm`,
+    `these ephemeral hosts are unreachable but remain members until they time out: ${abridged(names, namesShown)}. If this host was offline, they may have left long ago. Remove any that have left with weave host rm`,
   ];
 }

@@ -116,8 +116,12 @@ describe("a costly certificate", () => {
 
   describe.each<[string, () => Buffer, RegExp]>([
     ["in a chain of 75", chain, /more than 2560 bytes/],
-    ["of 404 bytes", () => certificateMessage([costlyCurveCertificate()]), /the certificate is not a router's/],
-    ["that is compressed", compressed, /message 25 is unexpected|more than 2560 bytes/],
+    [
+      "of 404 bytes",
+      () => certificateMessage([costlyCurveCertificate()]),
+      /the certificate is not a router certificate/,
+    ],
+    ["that is compressed", compressed, /unexpected message type 25|more than 2560 bytes/],
   ])("%s", (_, messagesOf, reason) => {
     test("does not reach the listener's OpenSSL, although the dialer has the secret", async () => {
       const { tcp, next } = await transport();

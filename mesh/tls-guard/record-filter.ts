@@ -69,7 +69,7 @@ export class RecordFilter {
   next(): Filtered {
     const [contentType, , , lengthHigh, lengthLow] = this.#unread;
     if (contentType === undefined) return { kind: "more" };
-    if (!this.#expects(contentType)) return refused(this.#records === 0 ? "it is not TLS" : "a record is unexpected");
+    if (!this.#expects(contentType)) return refused(this.#records === 0 ? "it is not TLS" : "unexpected record");
     if (lengthHigh === undefined || lengthLow === undefined) return { kind: "more" };
     const length = recordHeaderBytes + 256 * lengthHigh + lengthLow;
     const bytesMax = this.#phase === "finished" ? recordLimits.bytes : recordLimits.handshakeBytes;
@@ -113,7 +113,8 @@ export class RecordFilter {
    */
   #hello(record: Uint8Array): Filtered {
     const message = record.subarray(recordHeaderBytes);
-    if (splitVector(message.subarray(1), 3)?.rest.length !== 0) return refused("the hello does not fill one record");
+    if (splitVector(message.subarray(1), 3)?.rest.length !== 0)
+      return refused("the hello does not fill exactly one record");
     this.#phase = "handshake";
     return { kind: "hello", record, message };
   }
@@ -123,20 +124,20 @@ export class RecordFilter {
    */
   #inspect(record: Uint8Array): string | undefined {
     const plaintext = this.#keys?.open(record);
-    if (!plaintext) return "a record does not decrypt";
+    if (!plaintext) return "cannot decrypt a record";
     const contentType = plaintext.at(-1);
     if (contentType === contentTypes.alert) return undefined;
-    if (contentType !== contentTypes.handshake) return "a record is unexpected";
+    if (contentType !== contentTypes.handshake) return "unexpected record";
     let messages = plaintext.subarray(0, -1);
     while (messages.length > 0) {
       const messageType = messages[0];
       const message = splitVector(messages.subarray(1), 3);
-      if (!message) return "a message does not end with its record";
+      if (!message) return "a message extends past the end of its record";
       // This also refuses a compressed certificate, which has a message type of its own.
       if (this.#phase === "finished" || !Object.values(messageTypes).some((known) => known === messageType))
-        return `message ${messageType} is unexpected`;
+        return `unexpected message type ${messageType}`;
       if (messageType === messageTypes.certificate && !isHostCertificateMessage(message.content))
-        return "the certificate is not a router's";
+        return "the certificate is not a router certificate";
       if (messageType === messageTypes.finished) this.#phase = "finished";
       messages = message.rest;
     }

@@ -40,11 +40,13 @@ export function barrierFeature(context: Context, { core, drive, store, cache }: 
   const begun = Promise.withResolvers<void>();
   let starting: Promise<void> | undefined = begun.promise;
   // Other hosts can ask while the router starts, and a controller that has not started reports no work.
-  barrier.track({ name: "its state after a start", problem: undefined, pending: () => starting });
+  barrier.track({ name: "its startup state", problem: undefined, pending: () => starting });
   barrier.track({
     name: "the stored records",
     get problem() {
-      return store.hasWaitingWrites ? "the disk is full, so records of other hosts are only in memory" : undefined;
+      return store.hasWaitingWrites
+        ? "the disk is full, so records from other hosts are held only in memory"
+        : undefined;
     },
     pending() {
       // The barrier skips the cache's delay like any other pause, so "applied" means "on disk" for every record.

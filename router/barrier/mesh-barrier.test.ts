@@ -144,7 +144,7 @@ test("each host is reported as applied, pending, failed or unreachable", async (
       cause: "missing-record",
     },
     { state: "failed", reasons: ["cannot update the plan: the table is locked"] },
-    { state: "pending", reasons: ["its router has not answered"], cause: "silent" },
+    { state: "pending", reasons: ["its router has not responded"], cause: "silent" },
     { state: "unreachable", reasons: [] },
   ]);
 });

@@ -33,8 +33,8 @@ const pauseMs = { first: 25, max: 500 } as const;
 /** The average time between two questions of one call. Each costs a signature, so a large mesh is asked gradually. */
 const spacingMs: Millis = 2;
 
-const silent: HostOutcome = { state: "pending", reasons: ["its router has not answered"], cause: "silent" };
-const unfinished: HostOutcome = { state: "pending", reasons: ["there was no time to ask about all records"] };
+const silent: HostOutcome = { state: "pending", reasons: ["its router has not responded"], cause: "silent" };
+const unfinished: HostOutcome = { state: "pending", reasons: ["timed out before all records were checked"] };
 
 export class MeshBarrier {
   readonly #deps: MeshBarrierDeps;

@@ -45,7 +45,7 @@ export class RecordVersions {
   ofValue(name: string): RecordVersionView {
     const record = this.#machines.values.recordOf(name);
     if (record !== undefined) return viewOf("values", record);
-    throw apiError("API_NOT_FOUND", `this host has no record of the shared value ${name}`, { name });
+    throw apiError("API_NOT_FOUND", `this host has no record of shared value ${name}`, { name });
   }
 
   /** Returns the records that appoint, dismiss, admit, confine or eject these hosts. O(membership records). */

@@ -43,7 +43,7 @@ describe("configuration", () => {
     expect(read([], file)).toMatchObject({ countFlows: false, defersStarts: true, mapsPort: true });
     const flags = ["--flows", "--no-deferred-starts", "--no-port-mapping"];
     expect(read(flags, file)).toMatchObject({ countFlows: true, defersStarts: false, mapsPort: false });
-    expect(() => read([], "no-dns = true")).toThrow("Write dns = false");
+    expect(() => read([], "no-dns = true")).toThrow("write dns = false");
     expect(() => read([], "flows = off")).toThrow("Use true or false");
   });
 

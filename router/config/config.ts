@@ -93,7 +93,7 @@ function withRemovalAdvice(error: unknown, { settings }: ConfigFile): unknown {
   if (!(error instanceof WeaveError) || error.code !== "CONFIG_INVALID") return error;
   const [name] = [...settings].find(([, { source }]) => source === error.facts["option"]) ?? [];
   if (name === undefined || neverRemoved.includes(name)) return error;
-  const text = `${error.message}. To return to the default, run: weave unset ${name}`;
+  const text = `${error.message}. To restore the default, run: weave unset ${name}`;
   return new WeaveError(error.code, text, error.facts);
 }
 
@@ -106,12 +106,13 @@ function parseArguments(args: readonly string[]): ConfigFile {
   for (const { name, rawName: source, value } of tokens.filter((token) => token.kind === "option")) {
     const positive = name.replace(/^no-/, "");
     if (isSwitch(positive)) {
-      if (value !== undefined) throw invalidSetting(source, `it takes no value. Use --${positive} or --no-${positive}`);
+      if (value !== undefined)
+        throw invalidSetting(source, `this flag does not take a value. Use --${positive} or --no-${positive}`);
       settings.set(positive, { value: String(name === positive), source });
       continue;
     }
     const placeholder = optionNamed(name, source).value;
-    if (value === undefined) throw invalidSetting(source, `it needs a value: ${source} ${placeholder}`);
+    if (value === undefined) throw invalidSetting(source, `this flag requires a value: ${source} ${placeholder}`);
     settings.set(name, { value, source });
   }
   return { settings, targets: positionals };
@@ -128,16 +129,19 @@ function checked(settings: Settings, targets: readonly string[], sources: Config
   const { password, warnings } = readPassword(settings.given("password-file"), sources.environment["WEAVE_PASSWORD"]);
   const { proxy, warnings: proxyWarnings } = readProxy(settings, sources.environment);
   if (open && password !== undefined)
-    throw invalidSetting("open", "a mesh is either open or has a password; remove one of the two settings");
+    throw invalidSetting("open", "a mesh cannot be open and also have a password; remove one of the two options");
   const ipv6 = booleanSetting(settings.get("ipv6"));
   const mtu = mtuOf(settings.get("mtu"));
   if (ipv6 && (mode?.value === "routed" || (mtu !== "auto" && !carriesIpv6(mtu))))
-    throw invalidSetting("ipv6", "IPv6 needs a bridged mesh, an MTU of at least 1280 and a kernel with IPv6");
+    throw invalidSetting(
+      "ipv6",
+      "IPv6 requires a bridged mesh, an MTU of at least 1280, and a kernel with IPv6 support",
+    );
   const isNode = role !== undefined || booleanSetting(settings.get("expect-policy"));
   if (join?.range && !isNode)
     throw invalidSetting(
       "join",
-      "this token is for a Kubernetes cluster. For a host, run weave invite without --cluster",
+      "this token is for a Kubernetes cluster. To invite a host, run weave invite without --cluster",
     );
   const rangeExplicit = settings.given("ipalloc-range") !== undefined;
   const range = (role && !rangeExplicit && join?.range) || checkRange(settings.get("ipalloc-range"));
@@ -233,14 +237,14 @@ function checkIdentity(setting: Setting): "keep" | "new" {
   if (setting.source === "--identity" && setting.value === "new")
     throw invalidSetting(
       setting.source,
-      "with --foreground each restart would make another identity. Run weave reset --force while no router runs, then launch without --identity",
+      "with --foreground, every restart would create a new identity. Stop the router, run weave reset --force, and then launch without --identity",
     );
   return choice(setting, ["keep", "new"]);
 }
 
 function checkOffer(setting: Setting | undefined, role: string | undefined): string | undefined {
   if (setting === undefined) return undefined;
-  if (role !== "primary") throw invalidSetting(setting.source, "it needs --kubernetes primary");
+  if (role !== "primary") throw invalidSetting(setting.source, "this option requires --kubernetes primary");
   if (clusterDomainPattern.test(setting.value)) return setting.value;
   throw invalidSetting(setting.source, `${setting.value} is not a valid domain. Use NAME.local, such as cluster.local`);
 }
@@ -250,7 +254,7 @@ function checkDns(settings: Settings): NamesOptions {
   const at = settings.given("dns-listen-address");
   const name = normalizeDnsName(domain.value);
   if (name === undefined || name.startsWith("*"))
-    throw invalidSetting("dns-domain", `${domain.value} is not a valid domain, such as weave.internal`);
+    throw invalidSetting("dns-domain", `${domain.value} is not a valid domain. Use a name such as weave.internal`);
   const listenAt = at === undefined || at.value === "" ? [] : at.value.split(",");
   // Unlike isIp, isIP accepts a zone (fe80::1%eth0), which a socket can use.
   const wrong = listenAt.find((text) => isIP(text) === 0);
@@ -269,13 +273,13 @@ function checkOrigins(setting: Setting | undefined): readonly string[] {
   if (setting === undefined || wrong === undefined) return origins;
   throw invalidSetting(
     setting.source,
-    `${JSON.stringify(wrong)} is not a valid interface such as eth1, or network such as 10.244.0.0/16`,
+    `${JSON.stringify(wrong)} is not a valid interface or address range. Use a value such as eth1 or 10.244.0.0/16`,
   );
 }
 
 function checkTargets(targets: readonly string[]): readonly string[] {
   if (targets.length > targetsMax)
-    throw invalidSetting("peers", `${targets.length} peers are too many; the maximum is ${targetsMax}`);
+    throw invalidSetting("peers", `too many peers (${targets.length}); the maximum is ${targetsMax}`);
   for (const target of targets) checkTarget(target);
   return [...new Set(targets)];
 }
@@ -285,7 +289,7 @@ export function checkTarget(target: string): void {
   if (parseTarget(target, defaultPort) !== undefined) return;
   throw invalidSetting(
     "peers",
-    `${JSON.stringify(target)} is not a valid host. Use a name or an address, with or without :port, or tls://NAME:PORT`,
+    `${JSON.stringify(target)} is not a valid host. Use a name or an address, optionally followed by :PORT, or tls://NAME:PORT`,
   );
 }
 
@@ -304,7 +308,7 @@ function checkToken(setting: Setting | undefined): {
   }
   const join = parseToken(text);
   if (join) return { join };
-  throw invalidSetting(setting.source, "not a valid token: copy all that `weave invite` printed");
+  throw invalidSetting(setting.source, "not a valid token: copy the entire token that `weave invite` printed");
 }
 
 /**
@@ -320,11 +324,14 @@ function checkCipher(setting: Setting, open: boolean): Cipher {
 function checkRange({ value, source }: Setting): Cidr {
   const range = parseCidr(value);
   if (range === undefined)
-    throw invalidSetting(source, `${value} is not a network such as 10.32.0.0/13 (no host bits)`);
+    throw invalidSetting(
+      source,
+      `${value} is not a valid address range. Use CIDR notation with no host bits set, such as 10.32.0.0/13`,
+    );
   // The range must have room for one address per host. A route to a range wider than /8 would be mistaken for a piece
   // of a VPN's default route.
   if (range.prefixLength < 8 || range.prefixLength > 29)
-    throw invalidSetting(source, `${value} has the wrong size; use a range from /8 to /29`);
+    throw invalidSetting(source, `${value} is too large or too small; use a prefix length from /8 to /29`);
   return range;
 }
 
@@ -334,10 +341,13 @@ const specialRanges = ["0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/
 function checkServiceRange({ value, source }: Setting): Cidr {
   const range = parseCidr(value);
   if (range === undefined)
-    throw invalidSetting(source, `${value} is not a network such as 247.67.0.0/16 (no host bits)`);
+    throw invalidSetting(
+      source,
+      `${value} is not a valid address range. Use CIDR notation with no host bits set, such as 247.67.0.0/16`,
+    );
   // The range must be much larger than one host's quota (features/services/addresses.ts).
   if (range.prefixLength < 8 || range.prefixLength > 20)
-    throw invalidSetting(source, `${value} has the wrong size; use a range from /8 to /20`);
+    throw invalidSetting(source, `${value} is too large or too small; use a prefix length from /8 to /20`);
   const special = specialRanges.find((text) => cidrsOverlap(range, parseCidr(text) as Cidr));
   if (special !== undefined) throw invalidSetting(source, `${value} overlaps ${special}. Choose a unicast range`);
   return range;
@@ -352,7 +362,10 @@ function checkDefaultSubnet(setting: Setting | undefined, range: Cidr | undefine
   const { value, source } = setting;
   const subnet = parseCidr(value);
   if (subnet === undefined)
-    throw invalidSetting(source, `${value} is not a network such as 10.32.1.0/24 (no host bits)`);
+    throw invalidSetting(
+      source,
+      `${value} is not a valid subnet. Use CIDR notation with no host bits set, such as 10.32.1.0/24`,
+    );
   if (subnet.prefixLength > 30) throw invalidSetting(source, `${value} is too small; use /30 or larger`);
   if (range === undefined || (subnet.prefixLength >= range.prefixLength && cidrContains(range, subnet.address)))
     return subnet;
@@ -366,11 +379,14 @@ function checkFastPath({ value, source }: Setting): FastPathChoice {
   if (kind !== "trusted" || rest.length === 0)
     throw invalidSetting(source, `${value} is not valid. Use off, auto or trusted=CIDR,…`);
   if (names.length > trustedNetworksMax)
-    throw invalidSetting(source, `${names.length} networks are too many; the maximum is ${trustedNetworksMax}`);
+    throw invalidSetting(source, `too many address ranges (${names.length}); the maximum is ${trustedNetworksMax}`);
   const networks = names.map((name) => {
     const network = name.includes("/") ? parseNetwork(name) : undefined;
     if (network !== undefined) return network;
-    throw invalidSetting(source, `${JSON.stringify(name)} is not a network such as 10.0.0.0/16 or fd00::/64`);
+    throw invalidSetting(
+      source,
+      `${JSON.stringify(name)} is not a valid address range. Use CIDR notation, such as 10.0.0.0/16 or fd00::/64`,
+    );
   });
   return { kind, networks };
 }
@@ -397,7 +413,7 @@ function checkName(setting: Setting | undefined, hostName: string): string {
   if (isHostName(setting.value)) return setting.value;
   throw invalidSetting(
     setting.source,
-    `${JSON.stringify(setting.value)} is not valid. Use 1 to 63 letters, digits, - _ .`,
+    `${JSON.stringify(setting.value)} is not valid. Use 1 to 63 letters, digits, hyphens, underscores or dots`,
   );
 }
 

@@ -22,9 +22,9 @@ test("a range that was given and is not the mesh's, and a default subnet outside
   expect(said("10.40.0.0/16", true, "10.40.1.0/24", "10.40.0.0/16")).toEqual([]);
   expect(said("10.32.0.0/12", true, "10.32.1.0/24", "10.40.0.0/16")).toEqual([
     expect.stringMatching(
-      /10\.40\.0\.0\/16 since its first boot: --ipalloc-range 10\.32\.0\.0\/12 of this host is not used/,
+      /bootstrapped with the range 10\.40\.0\.0\/16, so --ipalloc-range 10\.32\.0\.0\/12 is ignored on this host/,
     ),
-    expect.stringMatching(/--ipalloc-default-subnet 10\.32\.1\.0\/24 is outside it/),
+    expect.stringMatching(/does not contain --ipalloc-default-subnet 10\.32\.1\.0\/24/),
   ]);
 });
 
@@ -34,7 +34,7 @@ test("so is another mode than the mesh's", () => {
   expect(firstBootIgnored({ ...options, mode: "routed" }, { range: undefined, mode: undefined })).toEqual([]);
   expect(firstBootIgnored({ ...options, mode: "routed" }, { range, mode: "routed" })).toEqual([]);
   expect(firstBootIgnored({ ...options, mode: "routed" }, { range, mode: "bridged" })).toEqual([
-    "the mesh is bridged since its first boot: --mode routed of this host is not used",
+    "the mesh was bootstrapped in bridged mode, so --mode routed is ignored on this host",
   ]);
 });
 

@@ -24,18 +24,18 @@ export function firstBootIgnored(
   { range: mesh, mode: meshMode }: Pick<IpamStatus, "range" | "mode">,
 ): readonly string[] {
   if (mesh === undefined) return [];
-  const fixed = `the mesh's range is ${formatCidr(mesh)} since its first boot`;
+  const fixed = `the mesh was bootstrapped with the range ${formatCidr(mesh)}`;
   const isOther = rangeExplicit && formatCidr(range) !== formatCidr(mesh);
   const isInside =
     defaultSubnet === undefined ||
     (defaultSubnet.prefixLength >= mesh.prefixLength && cidrContains(mesh, defaultSubnet.address));
   const warnings: string[] = [];
   if (mode !== undefined && mode !== meshMode)
-    warnings.push(`the mesh is ${meshMode} since its first boot: --mode ${mode} of this host is not used`);
-  if (isOther) warnings.push(`${fixed}: --ipalloc-range ${formatCidr(range)} of this host is not used`);
+    warnings.push(`the mesh was bootstrapped in ${meshMode} mode, so --mode ${mode} is ignored on this host`);
+  if (isOther) warnings.push(`${fixed}, so --ipalloc-range ${formatCidr(range)} is ignored on this host`);
   if (!isInside)
     warnings.push(
-      `${fixed}, and --ipalloc-default-subnet ${formatCidr(defaultSubnet)} is outside it: attach fails unless you name a subnet`,
+      `${fixed}, which does not contain --ipalloc-default-subnet ${formatCidr(defaultSubnet)}. Attaching a container will fail unless you specify a subnet`,
     );
   return warnings;
 }
@@ -77,8 +77,8 @@ export async function assertRangeFree(config: RouterConfig): Promise<void> {
   const routes = await conflictsWith(config.range, config, []);
   if (routes === "") return;
   const text = isRouted
-    ? `the range ${range} overlaps ${routes}, which a routed mesh does not allow. Choose another range with --ipalloc-range, the same on all hosts`
-    : `the default range ${range} overlaps ${routes}. Choose another range with --ipalloc-range, or confirm this one with --ipalloc-range=${range}`;
+    ? `the range ${range} overlaps ${routes}, which a routed mesh does not allow. Choose a different range with --ipalloc-range, and use it on all hosts`
+    : `the default range ${range} overlaps ${routes}. Choose a different range with --ipalloc-range, or confirm this one with --ipalloc-range=${range}`;
   throw apiError("ROUTE_OVERLAP", text, { range, routes });
 }
 
@@ -91,7 +91,7 @@ export function rangeOverlapFeature(context: FeatureContext, config: RouterConfi
   const proposed = config.join === undefined || config.rangeExplicit ? config.range : undefined;
   let found = { range: "", conflicts: "" };
   const controller = controllers.add({
-    name: "the check of the mesh's range against this host's routes",
+    name: "the check for overlaps between the mesh's range and this host's routes",
     warningKind: "addresses",
     enforces: [],
     inputs: {
@@ -112,7 +112,7 @@ export function rangeOverlapFeature(context: FeatureContext, config: RouterConfi
       found.conflicts === ""
         ? []
         : [
-            `the range ${found.range} overlaps ${found.conflicts}: containers and those machines may not reach each other`,
+            `the range ${found.range} overlaps ${found.conflicts}, so containers and those machines may be unable to reach each other`,
           ],
   };
 }

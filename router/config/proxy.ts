@@ -23,7 +23,7 @@ export function readProxy(
   if (file === undefined && proxy.credentials !== undefined)
     throw invalidSetting(
       setting.source,
-      "all users could read a password here. Put the URL into HTTPS_PROXY and use the value env, or name a file that holds it",
+      "a password given here would be visible to all users. Put the URL in HTTPS_PROXY and set this option to env, or specify a file that contains the URL",
     );
   return { proxy, warnings: file?.warnings ?? [] };
 }

@@ -56,7 +56,7 @@ export function readPasswordFile({ value: path, source }: Setting): {
   readonly warnings: readonly string[];
 } {
   const { text, mode } = readWithMode(path, source);
-  const warning = `every user of this host can read or change the password in ${path}; run chmod o= ${path}`;
+  const warning = `any user on this host can read or change the password in ${path}; run chmod o= ${path}`;
   // Warn only about access by "others". A container engine or a configuration tool may need the group's access.
   return { secret: text.split(/\r?\n/)[0] ?? "", warnings: (mode & 0o007) !== 0 ? [warning] : [] };
 }
@@ -68,7 +68,7 @@ function checkPassword(password: string, source: string, file = "/etc/weave/pass
   if (Array.from(password).length >= passwordLengthMin) return password;
   throw invalidSetting(
     source,
-    `the password has fewer than ${passwordLengthMin} characters. Make one with \`(umask 077; head -c 32 /dev/urandom | base64 >${file})\`, and copy the file to each host`,
+    `the password must be at least ${passwordLengthMin} characters long. Generate one with \`(umask 077; head -c 32 /dev/urandom | base64 >${file})\` and copy the file to each host`,
   );
 }
 
@@ -107,7 +107,7 @@ function readWithMode(path: string, source: string): { readonly text: string; re
 
 function readLimited(file: string | number): string {
   const text = readFileSync(file, "utf8");
-  if (text.length > fileBytesMax) throw new Error(`it is longer than ${fileBytesMax} bytes`);
+  if (text.length > fileBytesMax) throw new Error(`the file is larger than ${fileBytesMax} bytes`);
   return text;
 }
 
@@ -147,6 +147,6 @@ export function checkMetrics(setting: Setting): Endpoint | undefined {
   if (endpoint !== undefined && isIp(endpoint.host)) return endpoint;
   throw invalidSetting(
     setting.source,
-    `${JSON.stringify(setting.value)} is not a valid address with port, such as 127.0.0.1:6782. To serve no metrics, use off`,
+    `${JSON.stringify(setting.value)} is not a valid address and port. Use a value such as 127.0.0.1:6782, or off to disable metrics`,
   );
 }

@@ -32,7 +32,7 @@ export function hostNameFeature(
       if (!isNameGiven || !isWishLate || current() === wish) return [];
       const host = hostArgument({ id: identity.id, name: current() }, context.members().hosts);
       return [
-        `the option name=${wish} has no effect, because this host joined as ${current()}. On an admin, run weave host rename ${host} ${wish}, or remove the option here: weave unset name`,
+        `the option name=${wish} has no effect, because this host joined as ${current()}. Run weave host rename ${host} ${wish} on an admin host, or run weave unset name here to remove the option`,
       ];
     },
   };

@@ -69,7 +69,7 @@ function launch(facts: Launch): string {
 }
 
 const refused = (words: string): string => expect.stringContaining(words);
-const otherMesh = refused("another mesh than the token's");
+const otherMesh = refused("already belongs to a different mesh");
 const fresh: Required<Launch> = {
   token: undefined,
   open: false,
@@ -95,7 +95,7 @@ testVariants(
   "a node waits for its token",
   launch,
   { ...fresh, isNode: true, token: "missing file" },
-  refused("no token yet"),
+  refused("does not have a token yet"),
   [["stored", "ours", "stored"]],
 );
 
@@ -103,7 +103,7 @@ const member = { ...fresh, token: "ours", stored: "ours", hasRing: true } as con
 
 testVariants("a member launches with its token", launch, member, "join", [
   ["token", "other", otherMesh],
-  ["open", true, refused("either a password or tokens")],
+  ["open", true, refused("a token cannot be combined with a password")],
   ["stored", undefined, "join"],
   ["replaced", "ours", "join"],
   ["isNode", true, "join"],
@@ -135,7 +135,7 @@ testVariants(
   launch,
   { ...fresh, open: true, stored: "open", hasRing: true },
   "password",
-  [["stored", "ours", refused("a mesh with invitations")]],
+  [["stored", "ours", refused("a mesh that uses invitations")]],
 );
 
 interface PreparedLaunch {
@@ -176,8 +176,8 @@ testVariants(
   "filled",
   [
     ["file", undefined, "unchanged"],
-    ["file", "damaged", refused("file is damaged")],
-    ["hasAdminsKey", false, refused("another key than the admin")],
+    ["file", "damaged", refused("file is corrupt")],
+    ["hasAdminsKey", false, refused("does not match the admin key")],
     ["stored", "ours", "unchanged"],
   ],
 );

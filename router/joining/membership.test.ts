@@ -29,7 +29,7 @@ test("after new recovery phrases a host starts with its old token, and refuses t
   const launch = (digit: string) =>
     membershipOf({ ...config, join: { recoveryKey: keyOf(digit), secret: new Uint8Array(16), addresses: [] } }, store);
   expect(launch("a")).toEqual({});
-  expect(() => launch("d")).toThrow("another mesh than the token's");
+  expect(() => launch("d")).toThrow("already belongs to a different mesh");
 });
 
 test("a password goes neither with a token nor with a mesh that has invitations", () => {
@@ -41,7 +41,7 @@ test("a password goes neither with a token nor with a mesh that has invitations"
   const stored = new Map<string, Uint8Array>();
   const store = { get: (key: string) => stored.get(key), keys: () => [...stored.keys()] };
   const join = { recoveryKey: "a".repeat(64) as PeerKey, secret: new Uint8Array(16), addresses: [] };
-  expect(() => membershipOf({ ...config, join }, store)).toThrow("either a password or tokens");
+  expect(() => membershipOf({ ...config, join }, store)).toThrow("a token cannot be combined with a password");
   stored.set("members/recovery-key", Buffer.from(join.recoveryKey));
   expect(() => membershipOf(config, store)).toThrow("without a password");
 });
@@ -58,5 +58,5 @@ test("a password can be corrected until the host has a ring, and is then needed 
   stored.set(genesisKey, new Uint8Array(1));
   expect(launch(first).password).toBeDefined();
   for (const other of [second, undefined]) expect(() => launch(other)).toThrow("the same password as before");
-  expect(() => launch("a".repeat(21))).toThrow(/fewer than 22 characters.*urandom/);
+  expect(() => launch("a".repeat(21))).toThrow(/at least 22 characters.*urandom/);
 });

@@ -23,7 +23,7 @@ export function membershipOf(config: RouterConfig, store: DurableState): RouterO
   const { join, joinSetting, targets, stateDirectory } = config;
   const password = passwordKeyIn(config);
   if (password && join)
-    throw invalid("a mesh has either a password or tokens. Remove --join, or the password or --open");
+    throw invalid("a token cannot be combined with a password or --open. Remove either --join or the other option");
   const stored = storedRecoveryKey(store);
   const wanted = password?.key ?? join?.recoveryKey;
   if (wanted !== undefined) {
@@ -32,7 +32,7 @@ export function membershipOf(config: RouterConfig, store: DurableState): RouterO
     const isOther = stored !== undefined && stored !== wanted;
     if (isOther && config.kubernetes && store.get(genesisKey) !== undefined)
       throw invalid(
-        "this node is in another mesh than the cluster's Secret. If the Secret was replaced by mistake, restore it. Otherwise delete /var/lib/weave on this node: it then joins with a new key, and its pods need a restart",
+        "this node belongs to a different mesh than the cluster's Secret. If the Secret was replaced by mistake, restore it. Otherwise, delete /var/lib/weave on this node so that it joins with a new key, and then restart its pods",
       );
     if (isOther && !config.kubernetes && hasJoined(store)) throw otherMesh(stored, store, !join);
     return password ? { password, unixMs: Date.now() } : { join };
@@ -41,14 +41,15 @@ export function membershipOf(config: RouterConfig, store: DurableState): RouterO
     if (hasPasswordKey(store)) throw otherMesh(stored, store, true);
     return {};
   }
-  if (joinSetting && config.kubernetes) throw invalid("the cluster has no token yet: read the log of weave-controller");
+  if (joinSetting && config.kubernetes)
+    throw invalid("the cluster does not have a token yet; check the weave-controller log");
   if (joinSetting)
     throw invalid(
-      `${joinSetting.source}: the token file ${joinSetting.value} does not exist or is empty. Write a token from \`weave invite\` into it`,
+      `${joinSetting.source}: the token file ${joinSetting.value} does not exist or is empty. Create a token with \`weave invite\` and save it in this file`,
     );
   if (targets.length > 0)
     throw invalid(
-      `to join the mesh of ${targets[0]}, run \`weave invite\` there and \`weave join TOKEN\` here. If that mesh has a password, use --password-file; if it has no encryption, --open`,
+      `to join the mesh of ${targets[0]}, run \`weave invite\` there and \`weave join TOKEN\` here. If that mesh has a password, use --password-file; if it has no encryption, use --open`,
     );
   const { phrase, recoveryKey: found } = newRecoveryPhrase(realCrypto, systemRandom);
   storeRecoveryPhrase(stateDirectory, phrase);
@@ -63,11 +64,15 @@ export function membershipOf(config: RouterConfig, store: DurableState): RouterO
 export function storePreparedMesh({ preparedAdmin }: RouterConfig, store: SqliteStore, self: PeerKey): void {
   if (!preparedAdmin) return;
   if (deriveIdentity(realCrypto, preparedAdmin.seed).key !== self)
-    throw invalid("this host has another key than the admin in the file. Remove its state with `weave reset` first");
+    throw invalid(
+      "this host's key does not match the admin key in the file. Run `weave reset` first to remove this host's state",
+    );
   if (storedRecoveryKey(store) !== undefined) return;
   const writes = firstStoreOf(realCrypto, preparedAdmin);
   if (!writes)
-    throw invalid("the admin's file is damaged. Run `weave reset`, and copy the file from `weave prepare` again");
+    throw invalid(
+      "the admin file is corrupt. Run `weave reset`, and then copy the file that `weave prepare` created to this host again",
+    );
   store.write(writes);
 }
 
@@ -88,14 +93,15 @@ function hasJoined(store: DurableState): boolean {
  * so the user probably wants the stored mesh.
  */
 function otherMesh(stored: PeerKey, store: DurableState, isRelaunch: boolean): Error {
-  if (!isRelaunch) return invalid("this host is in another mesh than the token's. Leave it with `weave reset` first");
+  if (!isRelaunch)
+    return invalid("this host already belongs to a different mesh. Run `weave reset` to leave that mesh first");
   const leave = "or leave the mesh with `weave reset --force`";
   if (stored === openKeyOf(realCrypto).key)
     return invalid(`this host is in an open mesh. Launch it with --open, ${leave}`);
   return invalid(
     hasPasswordKey(store)
-      ? `this host is in a mesh with a password. Launch it with --password-file and the same password as before, ${leave}`
-      : `this host is in a mesh with invitations. Launch it without --open and without a password, ${leave}`,
+      ? `this host is in a password-protected mesh. Launch it with --password-file and the same password as before, ${leave}`
+      : `this host is in a mesh that uses invitations. Launch it without --open and without a password, ${leave}`,
   );
 }
 

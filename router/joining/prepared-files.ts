@@ -26,16 +26,18 @@ export function writePreparedFiles(request: PrepareRequest): void {
   if (range === undefined || range.prefixLength < 8 || range.prefixLength > prefixLengthMax)
     throw invalidField(
       "ipalloc-range",
-      `--ipalloc-range ${request.range} is not valid. Use a network from /8 to /${prefixLengthMax}, such as 10.32.0.0/13`,
+      `--ipalloc-range ${request.range} is not valid. Use a range from /8 to /${prefixLengthMax}, such as 10.32.0.0/13`,
     );
   const networks = request.networks.length > 0 ? planNetworks(request.networks, range) : undefined;
   const workers = { uses, expires, terms: { networks, ephemeralSeconds } };
   if (!fitsRecord(workers.terms))
-    throw invalidField("network", "a host's record has no room for so many networks. Name fewer, or use shorter names");
+    throw invalidField(
+      "network",
+      "too many networks to fit in a host's record. Specify fewer networks, or use shorter names",
+    );
   const mesh = prepareMesh(realCrypto, systemRandom, { admins, range, workers, unixMs: Date.now() });
   const token = formatToken(mesh.token);
-  if (!parseToken(token))
-    throw invalidField("admins", "the admins' addresses do not fit into a token. Use shorter names");
+  if (!parseToken(token)) throw invalidField("admins", "the admin addresses do not fit in a token. Use shorter names");
 
   const files = preparedFiles(directory);
   try {
@@ -43,7 +45,7 @@ export function writePreparedFiles(request: PrepareRequest): void {
   } catch (error) {
     const reason =
       (error as NodeJS.ErrnoException).code === "EEXIST"
-        ? "it exists, and may hold the keys of a running mesh. Name a new directory"
+        ? "it already exists and may contain the keys of a running mesh. Specify a new directory"
         : (error as Error).message;
     throw invalidField("directory", `cannot create ${directory}: ${reason}`);
   }
@@ -60,17 +62,20 @@ export function writePreparedFiles(request: PrepareRequest): void {
 
 function checkAdmins(admins: PrepareRequest["admins"]): void {
   if (admins.length > tokenAddressesMax)
-    throw invalidField("admins", `${admins.length} admins are too many; a token has room for ${tokenAddressesMax}`);
+    throw invalidField("admins", `too many admins (${admins.length}); a token can hold at most ${tokenAddressesMax}`);
   for (const [at, { name, address }] of admins.entries()) {
     if (!isHostName(name))
       throw invalidField(
         "admins",
-        `${JSON.stringify(name)} is not a valid name. Use 1 to 63 letters, digits, - _ . and begin and end with a letter or digit`,
+        `${JSON.stringify(name)} is not a valid name. Use 1 to 63 letters, digits, hyphens, underscores or dots, starting and ending with a letter or digit`,
       );
     const earlier = admins.slice(0, at);
     if (earlier.some((admin) => admin.address === address))
-      throw invalidField("admins", `two admins have the address ${address}. Give each admin its own`);
+      throw invalidField("admins", `two admins have the address ${address}. Give each admin its own address`);
     if (earlier.some((admin) => admin.name.toLowerCase() === name.toLowerCase()))
-      throw invalidField("admins", `two admins would be called ${name}. Name them with NAME=ADDRESS`);
+      throw invalidField(
+        "admins",
+        `two admins would both be named ${name}. Use NAME=ADDRESS to give them different names`,
+      );
   }
 }

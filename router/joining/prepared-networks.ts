@@ -17,10 +17,11 @@ export function planNetworks(names: readonly string[], range: Cidr): readonly Gr
   for (const name of names) {
     const refusal = (reason: string) =>
       invalidField("network", `cannot create network ${JSON.stringify(name)}: ${reason}`);
-    if (!isNetworkName(name)) throw refusal("use up to 128 letters, digits and _.- and start with a letter or digit");
+    if (!isNetworkName(name))
+      throw refusal("use up to 128 letters, digits, hyphens, underscores or dots, starting with a letter or digit");
     const number = numberOf(name);
     const twin = networks.find((network) => network.number === number);
-    if (twin) throw refusal(`it would have the same number as ${twin.name}. Choose another name`);
+    if (twin) throw refusal(`its network number would collide with that of ${twin.name}. Choose a different name`);
     const taken = networks.filter(isSeparate).map(({ subnet }) => rangeOfCidr(subnet));
     // A grant of the default network is written as 0.0.0.0/0.
     const subnet = number === 0 ? { address: 0, prefixLength: 0 } : chooseSubnet(name, range, taken, []);

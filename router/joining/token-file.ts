@@ -61,8 +61,12 @@ export function tokenFileFeature(
       if (!isMember() || (isAbsolute(value) && !platform.exists(value))) return [];
       const place = isAbsolute(value) ? value : source;
       if (config.preparedAdmin)
-        return [`this admin's key is still in ${place}. Remove it: each reader of it can act as this admin`];
-      return [`this host has joined, and its token is still in ${place}. Remove it: it may admit more hosts`];
+        return [
+          `this admin's key is still in ${place}. Remove it, because anyone who can read it can act as this admin`,
+        ];
+      return [
+        `this host has joined, but its token is still in ${place}. Remove the token, because other machines may be able to join with it`,
+      ];
     },
   };
 }

@@ -18,7 +18,7 @@ const peerView = (number: number): DatapathPeerView => ({
   name: `h${number}`,
   path: "sleeve",
   via: null,
-  why: "the direct path answers",
+  why: "the direct path is responding",
   suite: "nacl",
   refusal: null,
   mtu: 1_500,

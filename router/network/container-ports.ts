@@ -34,14 +34,14 @@ export function containerPortsFeature(
     const row = endpoints.get(port);
     if (link === undefined || row === undefined || !isInUse(row)) return undefined;
     const bridge = bridgeOf(row.network);
-    const subject = `the container ${row.name} is cut off from the mesh, because its port`;
+    const subject = `container ${row.name} is cut off from the mesh, because its port`;
     if (link.master === bridge) return link.isUp ? undefined : `${subject} is down. Run ip link set ${port} up`;
-    if (link.master !== undefined) return `${subject} is on ${link.master}. Run ip link set ${port} nomaster`;
+    if (link.master !== undefined) return `${subject} is attached to ${link.master}. Run ip link set ${port} nomaster`;
     try {
       await rejoin(row);
     } catch (error) {
       const hasExited = (await getLink(port)) === undefined;
-      return hasExited ? undefined : `${subject} cannot return to ${bridge}: ${(error as Error).message}`;
+      return hasExited ? undefined : `${subject} cannot be reattached to ${bridge}: ${(error as Error).message}`;
     }
     report(event("warn", "port-restored", { container: row.name, port, bridge }));
     return undefined;

@@ -159,9 +159,9 @@ export class DatapathSupervision implements Activity {
 
   warnings(): readonly string[] {
     const { length } = this.#addresses;
-    const surplus = `this host has ${length} addresses, and other hosts are told only the first ${addressesMax}`;
+    const surplus = `this host has ${length} addresses, but only the first ${addressesMax} are advertised to other hosts`;
     return [
-      ...(this.#failure === undefined ? [] : [`no packets pass to other hosts: ${this.#failure}`]),
+      ...(this.#failure === undefined ? [] : [`cannot send packets to other hosts: ${this.#failure}`]),
       ...(length > addressesMax ? [surplus] : []),
     ];
   }

@@ -17,7 +17,7 @@ const namesMax = 3;
 /** Returns the advice for a BPF program that cannot be loaded. `options` names the kernel options that it needs. */
 function remedy(options: string): string {
   if (isInUserNamespace) return `An unprivileged container cannot load eBPF programs: ${privilegeRemedy}`;
-  return `Use a kernel with ${options}; with the CNI plugin bandwidth, use Linux 6.6 or later`;
+  return `Use a kernel with ${options}. The bandwidth CNI plugin also requires Linux 6.6 or later`;
 }
 
 function shown(devices: readonly string[]): string {
@@ -35,7 +35,7 @@ export function gateFeature(
 ): Feature {
   const filtered = () => filteredAddresses(endpoints.all(), rangesOf(ipam()));
   const deletedDevices = controllers.add({
-    name: "the list of devices that lack a BPF program",
+    name: "the list of devices that are missing a BPF program",
     warningKind: "protection",
     inputs: { interfaces: kernel.changes(({ interfaces }) => interfaces) },
     apply: () => kernel.refusedPrograms.forgetDeleted(),
@@ -60,14 +60,14 @@ export function gateFeature(
       const warnings: string[] = [];
       if (devices.length > 0)
         warnings.push(
-          `the kernel refuses a BPF program on ${shown(devices)}. So ${flush}, forbidden packets pass there until the router has restored the rules. ${remedy("CONFIG_NET_CLS_BPF and CONFIG_NET_SCH_INGRESS")}`,
+          `the kernel rejected a BPF program on ${shown(devices)}. As a result, ${flush}, packets that should be denied can get through there until the router restores the rules. ${remedy("CONFIG_NET_CLS_BPF and CONFIG_NET_SCH_INGRESS")}`,
         );
       if (unchecked.length > 0)
         warnings.push(
-          `the checksum guard cannot run on ${shown(unchecked)}. So these containers send without offload, which is slower, and a container with CAP_NET_ADMIN, or with CAP_NET_RAW on Docker's egress interface, can change a packet after the rules have accepted it. ${remedy("CONFIG_DEBUG_INFO_BTF")}`,
+          `the checksum guard cannot run on ${shown(unchecked)}. These containers therefore send without offload, which is slower. In addition, a container with CAP_NET_ADMIN, or with CAP_NET_RAW on Docker's egress interface, can modify a packet after the rules have allowed it. ${remedy("CONFIG_DEBUG_INFO_BTF")}`,
         );
       if (kernel.gate.problem !== undefined)
-        warnings.push(`${flush}, forbidden connections may survive: ${kernel.gate.problem}`);
+        warnings.push(`${flush}, connections that should be denied may stay open: ${kernel.gate.problem}`);
       return warnings;
     },
   };

@@ -45,7 +45,7 @@ export class Nat64 implements Feature {
   ) {
     this.#report = report;
     const controller = controllers.add({
-      name: "the check of this host's IP families",
+      name: "the check of which IP families this host can use",
       warningKind: "connections",
       enforces: [],
       inputs: { host: kernel.changes(({ host }) => host) },

@@ -62,13 +62,13 @@ export class NetworkPorts {
     this.#parts = parts;
     this.#controllers = [
       parts.controllers.add({
-        name: "the devices that the previous router left for separate networks",
+        name: "the separate-network devices left by the previous router",
         warningKind: "networks",
         inputs: {},
         apply: () => this.#checkAdopted(),
       }),
       parts.controllers.add({
-        name: "the devices of separate networks",
+        name: "the devices for separate networks",
         warningKind: "networks",
         inputs: { devices: parts.kernel.changes(({ devices }) => devices), losses: this.#losses },
         apply: () => this.#serialize(() => this.#restore()),
@@ -139,7 +139,7 @@ export class NetworkPorts {
   async #add(network: number): Promise<void> {
     if (this.#parts.kernelPath.isRouted) throw notCarried(network, "a routed mesh has only one network");
     if (this.#present.size >= networksPerHostMax) {
-      const message = `this host already has ${networksPerHostMax} separate networks, which is the limit. Detach the containers of one, or use another host`;
+      const message = `this host has reached its limit of ${networksPerHostMax} separate networks. Detach all containers from one of them, or use another host`;
       throw new WeaveError("NETWORK_LIMIT_REACHED", message, { limit: networksPerHostMax });
     }
     try {
@@ -187,7 +187,7 @@ export class NetworkPorts {
         isHandedOver = true;
       }
       await once(this.#events, "process", { signal }).catch(() => {
-        throw notCarried(network, "the datapath process did not take its TAP device. See datapath.log");
+        throw notCarried(network, "the datapath process did not open the network's TAP device. See datapath.log");
       });
     }
   }
@@ -241,7 +241,7 @@ async function forEachNetwork(networks: readonly number[], work: (network: numbe
 
 function notCarried(network: number, why: string): WeaveError {
   const bridge = bridgeOf(network);
-  return new WeaveError("NETWORK_NOT_CARRIED", `cannot connect the bridge ${bridge} to other hosts: ${why}`, {
+  return new WeaveError("NETWORK_NOT_CARRIED", `cannot connect bridge ${bridge} to other hosts: ${why}`, {
     bridge,
   });
 }

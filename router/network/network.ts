@@ -175,20 +175,20 @@ export class HostNetwork {
         apply: () => this.#restoreBridge(),
       }),
       controllers.add({
-        name: "weave's rules in iptables",
+        name: "weave's iptables rules",
         warningKind: "connections",
         inputs: { changes: kernel.changes(({ rules, routes, devices }) => rules || routes || devices) },
         apply: () => this.#reconcileFirewalls(),
       }),
       // firewalld takes seconds to answer while it reloads, and must not delay the next change of iptables.
       controllers.add({
-        name: "weave's zone in firewalld",
+        name: "weave's firewalld zone",
         warningKind: "connections",
         inputs: { revision: this.#firewallsRevision },
         apply: ({ revision }) => revision !== "" && allowInFirewalld(parts.hasSeparateNetworks()),
       }),
       controllers.add({
-        name: "the rules that keep containers from other hosts' control ports",
+        name: "the rules that block container access to other hosts' control ports",
         warningKind: "protection",
         inputs: { overlay },
         pauseMs: controlPortsPauseMs,

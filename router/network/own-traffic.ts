@@ -22,7 +22,7 @@ const name = "own traffic";
 /** The timeout for resolving a new target. A name that takes longer is accepted, and checked when it is dialled. */
 const lookupMsMax = 2_000;
 
-const throughOverlay = "the address is reached through the mesh itself";
+const throughOverlay = "the address is routed through the mesh itself";
 
 export function ownTrafficFeature({ kernel, port }: FeatureContext): Feature {
   return { name, begin: () => kernel.set(name, { tables: [ownTrafficRules(port)] }) };
@@ -74,7 +74,10 @@ export async function assertOutsideOverlay(context: FeatureContext, target: stri
   ]);
   const inside = await Promise.all(found.map(({ address }) => isInOverlay(context, address)));
   if (inside.length === 0 || inside.includes(false)) return;
-  throw invalidSetting(`cannot connect to ${host}`, `${throughOverlay}. Use an address of that host outside the mesh`);
+  throw invalidSetting(
+    `cannot connect to ${host}`,
+    `${throughOverlay}. Use one of that host's addresses outside the mesh`,
+  );
 }
 
 async function isInOverlay({ settings, ipam }: FeatureContext, address: string): Promise<boolean> {

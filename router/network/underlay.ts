@@ -67,7 +67,7 @@ export function underlayOf(parts: UnderlayParts): Feature {
     areSameItems,
   );
   const interfaces = controllers.add({
-    name: "the list of interfaces that lead to other hosts",
+    name: "the list of interfaces used to reach other hosts",
     warningKind: "connections",
     inputs: { host, destinations },
     pauseMs,

@@ -132,7 +132,7 @@ export function rotatingFile(file: string, bytesMax: number = fileBytesMax): Sin
         if (written < Buffer.byteLength(line)) {
           // Remove the partial line. The next line would be appended to it, and neither would be valid JSON.
           ftruncateSync(descriptor, fstatSync(descriptor).size - written);
-          throw new Error("no space left for a whole line");
+          throw new Error("not enough space for a complete line");
         }
         bytes += written;
       } catch (error) {

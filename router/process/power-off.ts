@@ -33,7 +33,7 @@ export async function leaveAtPowerOff(parts: PowerOffParts, signal: NodeJS.Signa
     await parts.drive.request({ kind: "depart" }, departureMsMax);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    const reason = code === "IPAM_TIMEOUT" ? "no peer or no admin answered in time" : message;
+    const reason = code === "IPAM_TIMEOUT" ? "timed out waiting for a peer or an admin" : message;
     parts.report(event("warn", "leaving-failed", { reason }));
   }
 }

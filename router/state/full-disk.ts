@@ -43,9 +43,9 @@ export class FullDisk implements Feature {
   warnings(): readonly string[] {
     if (!this.#store.isDiskFull) return [];
     const effect = this.#store.hasRoomFor(oneContainer)
-      ? "will refuse new containers when its reserve is used up"
-      : "refuses new containers";
-    return [`${this.#text}. The router keeps running, but ${effect}. Free some space`];
+      ? "will reject new containers once its reserved space is used up"
+      : "is rejecting new containers";
+    return [`${this.#text}. The router is still running, but ${effect}. Free up some space`];
   }
 
   /** @throws STORE_FULL if the request adds an address or a value for which there is no room */
@@ -67,11 +67,11 @@ export class FullDisk implements Feature {
 
   #assertRoomFor(writes: readonly DurableWrite[]): void {
     if (!this.#hasBegun || this.#store.hasRoomFor(writes)) return;
-    throw new WeaveError("STORE_FULL", `${this.#text}. Free some space and try again`, { file: this.#store.file });
+    throw new WeaveError("STORE_FULL", `${this.#text}. Free up some space and try again`, { file: this.#store.file });
   }
 
   get #text(): string {
-    return `the disk of ${dirname(this.#store.file)} is full`;
+    return `the disk that contains ${dirname(this.#store.file)} is full`;
   }
 
   #check(): void {

@@ -51,15 +51,15 @@ function otherRole(found: ProcessRole, wanted: ProcessRole, directory: string): 
   const refusal = (text: string) => apiError("STATE_OTHER_ROLE", text, { role: found, wanted, directory });
   if (found === "host")
     return refusal(
-      `cannot run as a Kubernetes node: ${directory} belongs to a host of a mesh, which can be a node only if weave is the cluster's pod network. Use another machine as the node, or take this machine and its containers out of the mesh: run \`weave reset\` on the machine itself`,
+      `cannot run as a Kubernetes node: ${directory} belongs to a mesh host, which can be a node only if weave is the cluster's pod network. Use another machine as the node, or run \`weave reset\` directly on this machine to remove it and its containers from the mesh`,
     );
   const reinstall =
-    "remove weave from the cluster, and run `weave reset --force` on the machine itself. If the machine has no weave command, delete the node's state directory and reboot";
+    "remove weave from the cluster and run `weave reset --force` directly on the machine. If the weave command is not installed there, delete the node's state directory and reboot";
   if (wanted === "host")
     return refusal(
-      `cannot run without --kubernetes: ${directory} belongs to a Kubernetes node, whose pods would no longer follow the cluster's policies. Run commands in the router's pod. To use the machine as a host instead, ${reinstall}`,
+      `cannot run without --kubernetes: ${directory} belongs to a Kubernetes node, whose pods would no longer be subject to the cluster's policies. Run commands in the router's pod. To use the machine as a host instead, ${reinstall}`,
     );
   return refusal(
-    `cannot run with --kubernetes ${wanted}: ${directory} belongs to a node that was installed as ${found}, and other policies would apply to its pods. Restore the chart's value \`secondary\`. To change the role instead, ${reinstall}`,
+    `cannot run with --kubernetes ${wanted}: ${directory} belongs to a node that was installed as ${found}, and different policies would apply to its pods. Restore the chart's \`secondary\` value. To change the role instead, ${reinstall}`,
   );
 }

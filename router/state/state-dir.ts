@@ -160,7 +160,7 @@ function assertSameMachine(path: string, remembered: HardwareFacts, found: Hardw
   };
   throw apiError(
     "IDENTITY_MACHINE_CHANGED",
-    `${path} was made on another machine (${changed.join(" and ")} changed). If the original machine is gone or this is it with new hardware: weave launch --identity keep. If this is a copy of a machine that still runs: ${newIdentityRemedy}`,
+    `${path} was created on another machine (${changed.join(" and ")} changed). If the original machine no longer exists, or this is the same machine with new hardware, run weave launch --identity keep. If this is a clone of a machine that is still running, run ${newIdentityRemedy}`,
     facts,
   );
 }
@@ -171,11 +171,11 @@ function identityIn(path: string): v.InferOutput<typeof storedIdentity> | undefi
   const corrupt = (problem: string, directory: string) =>
     apiError(
       "STATE_CORRUPT",
-      `${file} ${problem}: restore it from a backup, or remove ${directory} to join as a new peer`,
+      `${file} ${problem}: restore it from a backup, or remove ${directory} to join as a new host`,
       { file },
     );
   if (!existsSync(file)) {
-    if (existsSync(storeIn(path))) throw corrupt(`is missing beside ${storeIn(path)}`, path);
+    if (existsSync(storeIn(path))) throw corrupt(`is missing, although ${storeIn(path)} exists`, path);
     return undefined;
   }
   const { success, output } = v.safeParse(storedIdentity, fieldsIn(usable(file, () => readFileSync(file, "utf8"))));
@@ -191,7 +191,7 @@ function takeLock(path: string): Disposable {
       const pid = Number(readText(`${path}/${lockPidFile}`)) || undefined;
       throw apiError(
         "STATE_IN_USE",
-        `another router${pid === undefined ? "" : ` (process ${pid})`} uses ${path}; stop it, or use another --state-dir`,
+        `another router${pid === undefined ? "" : ` (process ${pid})`} is using ${path}; stop it, or use a different --state-dir`,
         { directory: path, pid },
       );
     }

@@ -52,7 +52,7 @@ export function valueFilesIn(directory: string): Writable {
         if (value === undefined) rmSync(fileOf(key), { force: true });
         else {
           const { bavail, bsize } = statfsSync(directory);
-          if (bavail * bsize < freeBytesMin) throw new Error(`${directory} is too full`);
+          if (bavail * bsize < freeBytesMin) throw new Error(`not enough free space in ${directory}`);
           writeFileSync(`${directory}.new`, value);
           renameSync(`${directory}.new`, fileOf(key));
         }

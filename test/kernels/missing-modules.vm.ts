@@ -47,7 +47,7 @@ function remove(modules: object): Disposable {
 const weave = (status: number, ...words: string[]) =>
   run("weave", words, { acceptStatus: [status], timeoutMs: 120_000 });
 const lacking = (text: string) =>
-  Array.from(text.matchAll(/the kernel lacks (?:CONFIG_)?(\w+).*?, so \w/g), ([, name]) => name);
+  Array.from(text.matchAll(/the kernel is missing (?:CONFIG_)?(\w+).*?, so \w/g), ([, name]) => name);
 
 async function lackingForDoctor(level: string) {
   const { findings } = JSON.parse((await weave(1, "doctor", "--json")).stdout) as DoctorView;
@@ -71,7 +71,7 @@ test("launch names all required options at once, and changes nothing", async () 
 test("without all optional modules, launch names each loss and containers talk", async () => {
   const { stderr } = await weave(0, "launch");
   expect(lacking(stderr)).toEqual(Object.values(optional));
-  expect(stderr).toContain("CONFIG_VXLAN (module vxlan), so there is no fast path");
+  expect(stderr).toContain("CONFIG_VXLAN (module vxlan), so the fast path is unavailable");
   // With --foreground, the log is all that a user sees.
   expect(lacking((await weave(0, "logs")).stdout)).toEqual(expect.arrayContaining(Object.values(optional)));
   const [client, server] = [await scratchNamespace("client"), await scratchNamespace("server")];

@@ -144,8 +144,8 @@ function flowOf(...ends: readonly [from: [host: number, at: number], to: [host: 
 function pathOf(from: number, to: number): MapPathView {
   const way =
     from * to === 2
-      ? { path: "relay", via: idOf(0), why: "the direct path does not work, and the relay answers" }
-      : { path: "sleeve", via: null, why: "the peer answers probes sent directly to it" };
+      ? { path: "relay", via: idOf(0), why: "the direct path is down, and the relay is responding" }
+      : { path: "sleeve", via: null, why: "the peer responds to direct probes" };
   const underlay = { endpoint: `198.51.100.${way.via === null ? to + 1 : 1}:6783`, interface: "eth0" };
   return { ...way, ...underlay, to: idOf(to), rttMicros: 7_000 * (from + to), loss: 0, encrypted: true };
 }

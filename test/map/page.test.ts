@@ -53,7 +53,7 @@ test("ids, and the reason of a path, appear on request", () =>
     await inGraph(page, "office behind NAT").click();
     const ids = page.getByText(/02:00|[\da-f]{13}/).filter({ visible: true });
     await panelOf(page).getByText("via vps").click();
-    await panelOf(page).getByText("the direct path does not work").waitFor();
+    await panelOf(page).getByText("the direct path is down").waitFor();
     expect(await ids.count()).toBe(0);
     await panelOf(page).getByText("Ids and keys").click();
     expect(await ids.allTextContents()).toEqual(["02:00:00:00:00:02", "02f00f00f00f00f02"]);

@@ -101,7 +101,7 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
     "#recover: cancelled.length > 0 -> true": "Signs the same list of invitations again.",
   },
   "mesh/members/clusters.ts": {
-    'clusterNameRefusal: changeRefused( "CLUSTER_NAME_TAKEN", `the cluster ${cluster} has an in… -> true': result,
+    'clusterNameRefusal: changeRefused( "CLUSTER_NAME_TAKEN", `cluster ${cluster} already has a… -> true': result,
   },
   "router/map/map-access.ts": {
     "admits: !Number.isSafeInteger(end) -> false":

@@ -77,6 +77,6 @@ describe.runIf(process.arch === "x64")("on the oldest host", { timeout: 10 * min
     await host.ok("weave", "status", "--ready", "--wait", "60s");
     expect(await host.ok("ldconfig", "--print-cache")).not.toContain("libbpf.so.1");
     expect(await host.ok("tc", "filter", "show", "dev", "weave", "egress")).toContain("weave_ingress");
-    expect((await host.exec("weave", "doctor")).stdout).not.toMatch(/cannot load|refuses a BPF program/);
+    expect((await host.exec("weave", "doctor")).stdout).not.toMatch(/cannot load|rejected a BPF program/);
   });
 });

@@ -12,16 +12,16 @@ const hosts = [
 const empty = { denied: [], allowed: [], stillDenied: [], unknown: [], unchecked: [], hosts: [], recorded: 0 };
 
 test.each([
-  ["policy/shop/db", "its containers in the namespace shop"],
+  ["policy/shop/db", "its containers in namespace shop"],
   ["cluster-policy/all", "its containers"],
   ["the confinement of h4", "that host"],
 ])("a plan for %s is refused, or says what outdated hosts will block", (what, scope) => {
   const needs = [{ what, level: 2 }];
-  expect(() => checkOutdated(needs, hosts, false)).toThrow("h2 runs an older release");
+  expect(() => checkOutdated(needs, hosts, false)).toThrow("h2 is running an older version");
   const effect = withOutdated(empty as Effect, checkOutdated(needs, hosts, true));
   for (const isDryRun of [true, false])
     expect(effectLines(effect, isDryRun).at(-1)).toContain(
-      `! h2 cannot read ${what}, and will block all traffic of ${scope} until upgraded`,
+      `! h2 cannot read ${what} and will block all traffic for ${scope} until upgraded`,
     );
   expect([dryRunStatus(empty as Effect), dryRunStatus(effect)]).toEqual([0, 6]);
 });

@@ -47,7 +47,7 @@ test("while a router starts, weave status names its step and does not suggest a 
   });
   const paths = runPaths(process.env);
   writeFileSync(paths.startStep, "reading its state");
-  await expect(status(undefined, {})).rejects.toThrow("weave launch starts one");
+  await expect(status(undefined, {})).rejects.toThrow("run weave launch to start it");
   await start("router/supervisor", paths.supervisorPid, false);
   await expect(status(undefined, {})).rejects.toThrow(/^the router is still starting: it is reading its state\./);
 });

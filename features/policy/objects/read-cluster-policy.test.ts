@@ -43,7 +43,7 @@ test.each([
     "ingress: [{ action: Deny, from: [{ namespaces: {} }], protocols: [{ destinationNamedPort: web }] }]",
     "with a port number",
   ],
-  [tooMany, "spec.egress: has 26 items, of which 25 are allowed"],
+  [tooMany, "spec.egress: has 26 items, but the maximum is 25"],
   [to(""), "spec.egress[0].to: must have at least one item"],
   [to("{ networks: [10.0.0.1] }"), "to[0].networks[0]: must be an address range"],
   [to("{ nodes: {} }"), "nodes can be selected only in Kubernetes"],

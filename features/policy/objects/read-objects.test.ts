@@ -22,7 +22,7 @@ test("an object that cannot be read costs itself alone, and is named with the re
   expect(objects.pods).toEqual([pods[0]]);
   expect(refused.map(({ name, reason }) => `${name}: ${reason}`)).toEqual([
     'shop/db-1: ports[0]: unknown field "more"',
-    "shop/db-2: addresses: has 101 items, of which 100 are allowed",
+    "shop/db-2: addresses: has 101 items, but the maximum is 100",
     expect.stringMatching(/^shop\/db-3: labels\["app"\]: must be a label value.*, not "x y"$/),
     ": the object: must be an object, not 7",
   ]);

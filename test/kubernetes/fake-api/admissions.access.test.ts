@@ -142,7 +142,7 @@ async function actions(facts: Facts, report = (_event: EventOutput) => {}): Prom
 
 /** The first four words of the reason, and the router's remedy if it follows. */
 const waitsFor = (words = "") => `waits for ${words}`;
-const [itsRouter, theTime] = [waitsFor("the router of its"), waitsFor("the time to eject")];
+const [itsRouter, theTime] = [waitsFor("the router on its"), waitsFor("the grace period to")];
 const withPhrase = { ...settled, hasToken: false };
 
 testVariants(
@@ -151,14 +151,14 @@ testVariants(
   settled,
   [],
   [
-    ["nodes", "b", [waitsFor("the agent of its")]],
+    ["nodes", "b", [waitsFor("the agent on its")]],
     ["nodes", "abc", ["vouch c", waitsFor("the admission of c")]],
     ["fingerprint", "theirs", ["refuses"]],
     ["invitation", "cancelled", ["refuses"]],
     ["isAdmin", false, []],
     ["a", { state: "removed" }, [itsRouter]],
     ["b", { state: "removed", cluster: null }, []],
-    ["b", { cluster: "bank" }, [waitsFor("new keys of b,")]],
+    ["b", { cluster: "bank" }, [waitsFor("new keys for b,")]],
     ["others", [member("c", { cluster: "bank" })], []],
   ],
 );
@@ -188,7 +188,7 @@ testVariants(
   "a router that is not an admin does not make itself a node",
   actions,
   { ...settled, isAdmin: false, a: { cluster: null } },
-  [waitsFor("new keys of a,")],
+  [waitsFor("new keys for a,")],
   [["isAdmin", true, ["nodes a shop", itsRouter]]],
 );
 
@@ -203,7 +203,7 @@ testVariants(
     ["nodes", "a", []],
     ["hasToken", false, []],
     ["a", { ...withRole, nodeRole: { cluster: "shop", state: "ended" } }, []],
-    ["b", { ...withRole, nodeRole: { cluster: "bank", state: "approved" } }, [waitsFor("new keys of b,")]],
+    ["b", { ...withRole, nodeRole: { cluster: "bank", state: "approved" } }, [waitsFor("new keys for b,")]],
   ],
 );
 
@@ -261,7 +261,7 @@ test("a round fails if a reachable admin refuses to eject an intruder", async ()
 });
 
 const joining = { ...settled, hasRing: false, first: undefined };
-const theAdmin = waitsFor("an admin of the");
+const theAdmin = waitsFor("a mesh admin to");
 
 testVariants(
   "without a ring, a token joins the mesh and founds none",
@@ -275,12 +275,12 @@ testVariants(
   ],
 );
 
-const founds = ["is first", "found", waitsFor("the routers of the")];
+const founds = ["is first", "found", waitsFor("the routers on the")];
 
 testVariants("without a ring, the recovery phrase founds the mesh", actions, { ...joining, hasToken: false }, founds, [
   ["withRing", "a", founds],
-  ["withRing", "b", [waitsFor("the records of a")]],
-  ["first", "b", [waitsFor("the records of a")]],
+  ["withRing", "b", [waitsFor("the records held by")]],
+  ["first", "b", [waitsFor("the records held by")]],
   ["first", "c", [waitsFor("other hosts to report")]],
 ]);
 
@@ -297,7 +297,7 @@ testVariants(
     ["b", { cluster: "bank" }, []],
     ["b", { cluster: null }, []],
     ["b", { state: "admin" }, []],
-    ["invitation", "theirs", [waitsFor("new keys of a,")]],
+    ["invitation", "theirs", [waitsFor("new keys for a,")]],
   ],
 );
 testVariants(

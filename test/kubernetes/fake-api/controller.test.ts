@@ -80,7 +80,7 @@ test("while the Secret is lost or another one, routers keep their mesh and the l
   running = controller.run();
   await reported("Restore the Secret");
   storeSecret("y".repeat(32));
-  await reported("the routers of a are in another mesh than the Secret's. Restore the Secret");
+  await reported("the routers on a belong to a different mesh than the Secret. Restore the Secret");
   expect(published()).toBe("");
   storeSecret("x".repeat(32));
   await expect.poll(published, longWait).toBe(forRouters);

@@ -111,7 +111,7 @@ test("a node gets no address but those of its own router", async () => {
   await claim("home", "b", "10.32.0.1");
   await annotate("home", { "weave/node-ips": "10.32.0.1" });
   await claim("home", "a", "10.32.0.1");
-  expect(log.join()).toContain("name the same router");
+  expect(log.join()).toContain("refer to the same router");
   expect(addressesOf("home")).toContain("InternalIP 192.168.1.2");
   expect(node("home").spec?.taints).toContainEqual(uninitialized);
   expect(addressesOf("server")).toContain("InternalIP 10.32.0.1");
@@ -125,7 +125,7 @@ test("the log names a kubelet without the flags, and a site without a Node, once
   await start({ sites });
   await claim("home", "b", "10.32.0.2");
   expect(log).toEqual([
-    expect.stringMatching(/names server.*The Nodes are home/),
+    expect.stringMatching(/refers to server.*The Nodes are home/),
     expect.stringContaining("--cloud-provider=external"),
   ]);
 });

@@ -173,7 +173,7 @@ test.each([
   startAgent(50);
   await untilAskedOften(resource);
   expect(said[0]?.event).toBe("policy-unknown");
-  expect(said[0]?.facts["reason"]).toMatch(new RegExp(`refuses .*/${resource}.* with ${status}`));
+  expect(said[0]?.facts["reason"]).toMatch(new RegExp(`rejected .*/${resource}.* with status ${status}`));
   expect(router.requests).toEqual([]);
   mayList = true;
   await untilSame();

@@ -47,7 +47,7 @@ describe("a mesh of 4 hosts and 4,096 addresses", () => {
   test("after a restart the admin waits for an absent member, names it, and continues when that is removed too", async () => {
     for (const host of ["h2", "h3"]) await labKill(lab.name, host, "host");
     await restart("h1");
-    const advice = /only after an answer from h2, .* remove it with weave host rm/;
+    const advice = /without a response from h2, .* remove it with weave host rm/;
     expect(await tries("h1", "host", "rm", "--now", "h3")).toMatchObject({
       status: 0,
       stdout: "ejected h3\nenforced on 1 of 2 hosts\n  h2 is offline, and may not enforce this until it reconnects\n",
@@ -85,7 +85,7 @@ describe("addresses of both families", () => {
     expect(await pings("h3c1", "192.168.77.1")).toBe(false);
     // Recorded, so that a second container of the host does not get it.
     const taken = await tries("h1", "attach", "192.168.77.1/24", "--interface", "second", netnsOf("h1"));
-    expect(taken).toMatchObject(failure(5, /192\.168\.77\.1 is held by container \S+/));
+    expect(taken).toMatchObject(failure(5, /192\.168\.77\.1 is in use by container \S+/));
   });
 
   test("are the same after a restart of the router", async () => {
@@ -106,7 +106,7 @@ describe("addresses of both families", () => {
     await weave("h2", "join", "--name=h2-again", await invite("h1"));
     await eventually(() => warningsOn("h2")).toContain(address);
     expect(await warningsOn("h2")).toMatch(
-      /belongs to .*, which (is not reachable|does not answer): reconnect the host, or remove it/,
+      /belongs to .*, which (is not reachable|is not responding); reconnect the host, or remove it/,
     );
 
     await lab.ok("h1", "weave", "host", "rm", "--now", old.id);

@@ -104,7 +104,7 @@ test("a floating address is reserved, follows the container that takes it, and i
   const address = "10.32.9.1";
   const holders = await Promise.all(["h2", "h3"].map((host) => attach(host, `--allow-address ${address}`)));
   await expect(attach("h1", `${address}/13`)).rejects.toThrow("weave:floating");
-  await expect(attach("h2", `--allow-address ${lab.address("h1c1")}`)).rejects.toThrow("is held by");
+  await expect(attach("h2", `--allow-address ${lab.address("h1c1")}`)).rejects.toThrow("is in use by");
   for (const holder of holders) {
     // The kernel announces its addresses when its MAC is set.
     await sh(holder, `ip address add ${address}/13 dev ethwe; ip link set ethwe address ${holder.mac}`);

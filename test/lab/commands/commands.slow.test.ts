@@ -171,7 +171,7 @@ describe("launch", () => {
     // As in a container without --privileged: no container could be attached.
     const readOnly = "mount --bind /proc/sys /proc/sys && mount -o remount,bind,ro /proc/sys";
     const refused = await inside("h1", "unshare", "--mount", "sh", "-c", `${readOnly} && weave launch h2`);
-    expect(refused).toMatchObject({ status: 9, stderr: expect.stringMatching(/lacks \/proc\/sys .*remount,rw/) });
+    expect(refused).toMatchObject({ status: 9, stderr: expect.stringMatching(/is missing \/proc\/sys .*remount,rw/) });
   });
 
   test("two at once: one router, and the other launch is told so instead of taking it for its own", async () => {
@@ -256,12 +256,12 @@ describe("launch", () => {
     await until(async () => !pids.some(isAlive), { what: "their end" });
   });
 
-  test("a stop fails if it cannot end the datapath process", async () => {
+  test("a stop fails if it cannot stop the datapath process", async () => {
     await done("launch", "h2");
     await leaveHungDatapath();
     // No signal leaves a PID namespace.
     const failed = await inside("h1", "unshare", "--pid", "--fork", "--mount-proc", "weave", "stop");
-    expect(failed.stderr).toContain("cannot end the datapath process");
+    expect(failed.stderr).toContain("cannot stop the datapath process");
     expect(failed.status).not.toBe(0);
     expect(await done("stop")).toContain("the router was not running; stopped its datapath process");
   });

@@ -185,7 +185,7 @@ describe("two hosts", () => {
   }, async () => {
     await changed("h2", "launch");
     const foreign = await invite("h2");
-    expect(await changed("h1", `join ${foreign}`)).toContain("another mesh");
+    expect(await changed("h1", `join ${foreign}`)).toContain("a different mesh");
     await changed("h2", "reset --force");
     const byFile = async (token: string) => {
       await lab.ok("h2", "sh", "-c", `echo ${token} >/etc/weave/token`);

@@ -62,7 +62,7 @@ test("an admin renames a host, and a later --name is reported", async () => {
   const lookUp = (name: string) => lab.ok("h1c1", "dig", "+short", `@${linkLocalAddress}`, `${name}.weave.internal`);
   const refusal = async (host: string, ...words: string[]) => (await lab.exec(host, "weave", ...words)).stderr;
   const address = await lab.hostAddress("h3");
-  expect(await refusal("h1", "host", "rename", "h3", "H2")).toContain("the name H2 is already taken");
+  expect(await refusal("h1", "host", "rename", "h3", "H2")).toContain("another host is already named H2");
   expect(await refusal("h2", "host", "rename", "h3", "office")).toContain("not an admin");
   await lab.ok("h1", "weave", "host", "rename", "h3", "office");
   await lab.settled("h1", "h2", "h3");

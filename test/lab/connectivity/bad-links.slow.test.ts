@@ -58,7 +58,7 @@ describe("four hosts", () => {
     return count as PingCount;
   }
 
-  const blocked = /UDP does not pass both ways between the two hosts, so/;
+  const blocked = /UDP does not work in both directions between the two hosts, so/;
   const arrivesHere = /the peer's datagrams arrive here, but ours do not reach the peer/;
   const arrivesThere = /our datagrams reach the peer, but the peer's do not arrive here/;
   test.each([
@@ -86,7 +86,7 @@ describe("four hosts", () => {
     // The one of their control connection, where they are looked for first.
     const isIpv6 = (await connectionOf("h1", "h2"))?.remote.startsWith("[");
     await cut("udp", ["input", "output"], [isIpv6 ? "ip6" : "ip"]);
-    const said = isIpv6 ? /by IPv4 alone/ : /by IPv6 alone/;
+    const said = isIpv6 ? /over IPv4 only/ : /over IPv6 only/;
     await bothSay(said, said);
     await sleep(3_000);
     expect([(await peerOf(lab, "h1", "h2"))?.path, (await peerOf(lab, "h2", "h1"))?.path]).toEqual([

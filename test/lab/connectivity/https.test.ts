@@ -129,7 +129,7 @@ test("invite refuses an address that no host can dial", async () => {
 });
 
 test("join, status and doctor name a wrong password", async () => {
-  const sentence = "the proxy 10.99.0.5:3128 refuses the user name or password (407)";
+  const sentence = "the proxy 10.99.0.5:3128 rejected the username or password (407)";
   const joined = await lab.exec("h2", "env", `HTTPS_PROXY=${proxy.replace("x@", "y@")}`, "weave", "join", token);
   expect(joined.status).not.toBe(0);
   expect(joined.stderr).toContain(sentence);
@@ -162,7 +162,7 @@ test("status and doctor accept such hosts", async () => {
 test("a name that the front gives to the web server fails with a reason", async () => {
   await sh("h2", "weave connect tls://10.99.0.1:443");
   await eventually("h2", "status targets").toContain(
-    "no router answers at tls://10.99.0.1:443: the answer is not from a router",
+    "no router is responding at tls://10.99.0.1:443: the response did not come from a router",
   );
   await sh("h2", "weave forget tls://10.99.0.1:443");
 });
@@ -208,7 +208,7 @@ describe("later", () => {
     await sh("h2", "weave stop; weave launch");
     await eventually("h2", "status").toContain("the proxy 10.99.0.5:3128 cannot reach mesh.example.com:443");
     await eventually("h2", "status targets").toContain(
-      "the direct connection failed; the proxy 10.99.0.5:3128 forbids",
+      "the direct connection failed; the proxy 10.99.0.5:3128 denied access to",
     );
     await sh("h1", `sed -i '/proxy_protocol on/d' ${directory}/nginx.conf`);
     await startNginx();

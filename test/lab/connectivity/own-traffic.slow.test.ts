@@ -8,7 +8,7 @@ const lab = meshLab({ hosts: 3, ipv6: true, topology: "star" });
 const lan = lanLab(lab);
 const site = siteOf(lab);
 const longWait = { timeout: 60_000, interval: 200 };
-const reason = "reached through the mesh itself";
+const reason = "routed through the mesh itself";
 const sh = (host: string, script: string) => lab.ok(host, "sh", "-ec", script);
 
 /** Traffic makes h2 probe the addresses of h3. */

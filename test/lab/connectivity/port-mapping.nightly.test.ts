@@ -31,7 +31,7 @@ test.each(["PCP", "NAT-PMP", "UPnP"] as const)(
     await homes.sh("h2", /weave join weave-\S+/.exec(invited)?.[0] ?? "false");
     for (const host of ["h1", "h2"]) await homes.attach(host);
     await eventually("h2c1", "ping -4 -c1 -W2 h1c1").toContain("1 received");
-    await eventually("h2", "weave trace h1 --json").toContain("answers probes sent directly");
+    await eventually("h2", "weave trace h1 --json").toContain("responds to direct probes");
     expect(await mappings()).toBe(2);
     await homes.sh("h1", "weave stop");
     expect(await mappings()).toBe(0);

@@ -66,7 +66,7 @@ test("containers of hosts without a connection between them talk directly, and n
   for (const [from, to] of pairs) {
     await lab.ok(`${from}c1`, "ping", "-n", "-c50", "-i0.01", "-W5", lab.address(`${to}c1`));
     const path = (await status(from)).datapath.peers.find(({ name }) => name === to);
-    expect(path).toMatchObject({ path: "sleeve", why: "the direct path answers" });
+    expect(path).toMatchObject({ path: "sleeve", why: "the direct path is responding" });
   }
   expect(relayedBy(await settled(hosts)) - before).toBeLessThan(50);
 });

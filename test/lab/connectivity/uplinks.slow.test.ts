@@ -40,8 +40,8 @@ test("packets and control connections move to the backup and back, and a TCP con
   await lab.lab("cut", "h2", "uplink1");
   await expectStates(lab, "dead in-use");
   await Promise.all([echoes.continues(), expectConnectionFrom(seenAt.backup)]);
-  expect(await doctorsProblems()).toEqual([expect.stringMatching(/^uplink: the uplink eth0 is dead.* backup eth1/)]);
-  expect(await lab.ok("h2", "weave", "status")).toContain("! the uplink eth0 is dead");
+  expect(await doctorsProblems()).toEqual([expect.stringMatching(/^uplink: uplink eth0 is dead.* backup eth1/)]);
+  expect(await lab.ok("h2", "weave", "status")).toContain("! uplink eth0 is dead");
   expect(await routing()).toBe(routingBefore);
 
   // Such answers would keep h1 on the backup wherever the first uplink's NAT accepts any source.

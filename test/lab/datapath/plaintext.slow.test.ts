@@ -42,9 +42,9 @@ describe("h1 and h2 trust each other's underlay, and h3 trusts them without bein
     expect(shown).toMatch(/h2 +established +PLAINTEXT via VXLAN +direct/);
     expect(shown).toMatch(/h3 +established +encrypted \S+ +direct/);
     expect(await lab.ok("h1", "weave", "status")).toMatch(/^h2 .* direct +NO .*\nh3 .* direct +yes /m);
-    expect((await peerOf(lab, "h1", "h2"))?.candidates[0]?.why).toContain("in plaintext");
+    expect((await peerOf(lab, "h1", "h2"))?.candidates[0]?.why).toContain("unencrypted");
     expect((await peerOf(lab, "h1", "h3"))?.candidates[0]?.why).toContain("does not trust the underlay of 10.99.0.3");
-    expect((await peerOf(lab, "h3", "h1"))?.candidates[0]?.why).toContain("the peer does not agree");
+    expect((await peerOf(lab, "h3", "h1"))?.candidates[0]?.why).toContain("the peer declined it");
 
     // And agreed anew, while the stream presses.
     await lab.ok("h2", "weave", "stop");

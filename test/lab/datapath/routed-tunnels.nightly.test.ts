@@ -111,7 +111,7 @@ describe.each(tunnels)("%s", (tunnel) => {
     await routedBy(tunnelDevices[tunnel]);
     // Probes are larger than these packets.
     await filterAtRouter(lab, `${outer[tunnel]} ip length 1028-1078 counter`, ...blocked);
-    const reason = `by ${called} to ${addressOf(lab, "h2")}, .*behind the router ${routerAddress}`;
+    const reason = `using ${called} to ${addressOf(lab, "h2")}; .*behind gateway ${routerAddress}`;
     // On a busy machine probes may be late, and then the sleeve takes over for a moment.
     await vi.waitFor(async () => {
       await lab.ok("h1c1", "ping", "-c3", "-i0.05", "-w30", "-s980", lab.address("h2c1"));
@@ -192,7 +192,7 @@ test("uses the sleeve while full-size packets do not fit the underlay", async ()
 test.runIf(hasIpip)("leaves IPIP to another program that uses it", async () => {
   await lab.ok("h2", "ip", "link", "set", "tunl0", "up");
   await carrierBecomes(lab, pair, "vxlan");
-  expect((await peerOf(lab, "h2", "h1"))?.why).toContain("another program uses IPIP on this host (tunl0)");
+  expect((await peerOf(lab, "h2", "h1"))?.why).toContain("another program is using IPIP on this host (tunl0)");
   expect(await lab.ok("h2", "nft", "list", "chain", "inet", "weave", "routed.input_tunnels")).not.toMatch(
     /l4proto (4|ip)/,
   );
@@ -231,7 +231,7 @@ test("leaves UDP port 6785 to another program that has it", async () => {
   await filterAtRouter(lab, `${outer.ipip} drop`);
   await lab.lab("start", "h2");
   const reasonAtH2 = async () => (await peerOf(lab, "h2", "h1"))?.candidates[0]?.why;
-  await until(async () => (await reasonAtH2())?.includes("another program of this host uses UDP port 6785"), {
+  await until(async () => (await reasonAtH2())?.includes("another program on this host is using UDP port 6785"), {
     what: "the reason",
     everyMs: 300,
   });

@@ -93,9 +93,9 @@ describe("without encryption", () => {
     expect(why.candidates[0]).toMatchObject({
       path: "fast",
       state: "down",
-      why: expect.stringMatching(/not answered/),
+      why: expect.stringMatching(/get no reply/),
     });
-    expect(await lab.ok("h1", "weave", "status")).toMatch(/Routes: 1 of 2 hosts directly; not h3: .* not answered/);
+    expect(await lab.ok("h1", "weave", "status")).toMatch(/Routes: 1 of 2 hosts directly; not h3: .* get no reply/);
     expect(await lab.ok("h1", "ip", "-4", "route", "show", "table", "6783")).toContain("dev weave-tap");
     await lab.ok("h3", "nft", "delete table inet segment");
     await carrierBecomes(lab, ["h1", "h3"], "route");

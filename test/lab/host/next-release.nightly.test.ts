@@ -120,7 +120,7 @@ test("the admin refuses what older hosts cannot enforce, names them, and changes
     `invite --network ${networkOfNewTerm}`,
   ]) {
     const { status, stderr } = await onAdmin(words);
-    expect(stderr).toMatch(/needs feature level 2, but h2, h3 run an older release.*--allow-outdated/s);
+    expect(stderr).toMatch(/requires feature level 2, but h2, h3 are running an older version.*--allow-outdated/s);
     expect(stderr).not.toContain("earlier steps");
     expect(status).not.toBe(0);
   }

@@ -167,7 +167,9 @@ describe("ciphers", () => {
     const refused = { refusal: "no-common-suite", suite: null, path: "none" };
     await eventually(atBothEnds).toMatchObject([refused, refused]);
     expect(await pings("h1c1", "h2c1")).toBe(false);
-    expect((await peerOf(lab, "h1", "h2"))?.why).toContain("this one accepts chacha20-poly1305 and the peer nacl");
+    expect((await peerOf(lab, "h1", "h2"))?.why).toContain(
+      "this host accepts chacha20-poly1305 and the peer accepts nacl",
+    );
     expect(await weave("h2", "status", "connections")).toContain("no-common-suite");
     expect(await tries("h2", "trace", "h1")).toMatchObject({
       status: 1,

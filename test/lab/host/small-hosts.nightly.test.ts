@@ -71,7 +71,7 @@ test("with its state and logs on a full disk a router answers new names, restart
   const fill = "cat /dev/zero >>/var/lib/weave/filler || :";
   await shell("h3", `${fill}; weave attach ${lab.containers().find(({ name }) => name === "h3c1")?.netns}`);
   const { pid, warnings } = (await statusOf("h3")).router;
-  expect(warnings.join()).toContain("the disk of /var/lib/weave is full");
+  expect(warnings.join()).toContain("the disk that contains /var/lib/weave is full");
 
   // Other hosts' data, more than the reserve holds.
   const egress = [{ to: Array.from({ length: 1_000 }, () => ({ ipBlock: { cidr: "10.0.0.0/8" } })) }];

@@ -57,7 +57,7 @@ test("Docker's containers and those of another host find each other by name", as
 test("status names the protections that are impossible, and doctor the settings", async () => {
   const { warnings } = JSON.parse(await lxc.sh("weave status --json")).router as { warnings: string[] };
   expect(warnings).toEqual([
-    expect.stringMatching(/^the kernel refuses a BPF program on docker_gwbridge\. .*--unprivileged 0/),
+    expect.stringMatching(/^the kernel rejected a BPF program on docker_gwbridge\. .*--unprivileged 0/),
     expect.stringMatching(/^the checksum guard cannot run on .*--unprivileged 0/),
   ]);
   const { findings } = JSON.parse((await lxc.attempt("weave doctor --json")).stdout) as DoctorView;

@@ -27,7 +27,7 @@ test("without BTF, containers talk without offload, and status names the missing
   await soon(() => reaches(client, server)).toBe(true);
   expect(await offloads(client)).toBe(false);
   expect(await status()).toMatch(/the checksum guard cannot run on [^\s,]+, [^\s,]+\. /);
-  expect(await status()).not.toContain("the kernel refuses a BPF program");
+  expect(await status()).not.toContain("the kernel rejected a BPF program");
 });
 
 test("without BTF and without a router, no packet passes after a flush", async () => {

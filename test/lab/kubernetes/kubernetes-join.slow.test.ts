@@ -39,7 +39,7 @@ test("the cluster joins with a token, also after one of another mesh, and gets n
   await soon(members).toEqual(["h2 member", "h3 member"]);
   await sh("h3", "weave status --ready --wait=60s");
   expect(await says("h2", "weave host rm h4")).toContain("not an admin");
-  expect(await says("h1", "weave invite --cluster=shop")).toContain("the cluster shop has an invitation");
+  expect(await says("h1", "weave invite --cluster=shop")).toContain("cluster shop already has an invitation");
 });
 
 test("a cancelled token is replaced as the log says, and the new one ejects a deleted Node and no other host", async () => {
@@ -58,6 +58,6 @@ test("a second cluster with the same token admits and ejects nothing", async () 
   await cluster.ask("DELETE", "/api/v1/nodes/h2");
   await sh("h3", "weave reset --force");
   await Promise.all([launch("h3"), cluster.createNode("h3")]);
-  await soon(cluster.startController("h3", 0).stderr).toContain("another cluster uses this token: h2");
+  await soon(cluster.startController("h3", 0).stderr).toContain("another cluster is using this token: h2");
   expect(await members()).toContain("h2 member");
 });

@@ -126,7 +126,7 @@ test("the controller's host is cut off: its successor dismisses that admin, and 
   await lab.sh("h2", "ip route add blackhole 10.99.0.0/25");
   await cluster.ask("DELETE", "/api/v1/nodes/h2");
   cluster.startController("h3", 2);
-  await soon(controller.stderr).toMatch(/lease-lost.*waiting.*the Lease/s);
+  await soon(controller.stderr).toMatch(/lease-lost.*waiting.*the weave-controller Lease/s);
   await soon(async () => (await ownedBy("h1")) + (await ownedBy("h3"))).toBe(2 ** 19);
 });
 

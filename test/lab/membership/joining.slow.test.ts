@@ -91,7 +91,7 @@ describe("with invitations", () => {
   test("a provider's route around the range is a hint, until the user confirms the range", async () => {
     await resetAll();
     const addRoute = "ip route add 10.0.0.0/8 via 10.99.0.3";
-    const notice = /10.32.0.0.13 lies inside the route to 10.0.0.0.8 on eth0/;
+    const notice = /10.32.0.0.13 overlaps the route to 10.0.0.0.8 on eth0/;
     const findings = () => sh("h1", "weave doctor || true");
     await Promise.all(["h1", "h2"].map((host) => sh(host, addRoute)));
     expect(await sh("h1", "weave launch 2>&1")).toMatch(notice);
@@ -168,7 +168,7 @@ describe("with a password", () => {
     await resetAll();
     await lab.ok("h1", "sh", "-c", `umask 077; echo twenty-one-characters >${passwordFile}`);
     const refused = await tries("h1", "launch", "--password-file", passwordFile);
-    expect(refused).toMatchObject(failure(2, /fewer than 22 characters/));
+    expect(refused).toMatchObject(failure(2, /at least 22 characters/));
     await lab.ok("h1", "sh", "-c", /`(.*)`/.exec(refused.stderr)?.[1] ?? "false");
     const password = (await lab.ok("h1", "cat", passwordFile)).trim();
     await onAll((host) => lab.ok(host, "sh", "-c", `umask 077; echo ${password} >${passwordFile}`));
@@ -183,7 +183,7 @@ describe("with a password", () => {
     await until(async () => (await names()) === "ubuntu,ubuntu-2,ubuntu-3", { what: "three names" });
     expect((await statesOn("h1")).filter((row) => row.endsWith("admin"))).toHaveLength(1);
     // Each host names itself too, which is not a fault.
-    expect(await weave("h1", "status")).not.toContain("leads back");
+    expect(await weave("h1", "status")).not.toContain("points back");
     const [first] = await onAll(async (host) => (await weave(host, "expose")).trim().split(/[\s/]/)[0] ?? "");
     await reaches("h3", first ?? "");
   });

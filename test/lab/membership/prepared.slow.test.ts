@@ -37,7 +37,7 @@ test("a user without root or a router prepares a mesh, and no secret is printed 
   for (const [host, file] of Object.entries({ h1: "h1.admin", h2: "h2.admin", h3: "workers.token" }))
     secrets.set(host, (await sh("h3", `cat ${directory}/${file}`)).trim());
   for (const secret of secrets.values()) expect(output).not.toContain(secret);
-  expect(await tries("h3", "prepare", directory, ...admins)).toMatchObject(failure(2, "it exists"));
+  expect(await tries("h3", "prepare", directory, ...admins)).toMatchObject(failure(2, "it already exists"));
   expect(await tries("h1", "join", secrets.get("h1") as string)).toMatchObject(failure(2, "command line"));
 });
 

@@ -52,7 +52,7 @@ test("the friend stays in its network when the admin ends the confinement, and b
   await sh(admin, `ip route add ${publicNetwork} via ${machine}`);
   await weave(friend, "reset", "--force");
   await weave(admin, "host", "rm", friend);
-  const limited = "shared. This host's limit is shared, and only its root can raise it";
+  const limited = "shared. This host is limited to shared, and only root on this host can extend the limit";
   expect(await join(friend, "--network=shared")).toContain(limited);
   expect(await weave(friend, "status")).toContain(`Networks: ${limited}`);
   web = (await attach(admin)).address;
@@ -136,7 +136,7 @@ test("a route to the host's name server waits for its root too", async () => {
   await eventually(() => site.seenAs(member, machine)).toBeUndefined();
   const traced = await tries(member, "trace", `${machine}:80`);
   expect(traced.stdout).toContain(
-    `it has a name server of this host. To accept it, run weave route accept ${siteNetwork}`,
+    `it contains one of this host's DNS servers. To accept it, run weave route accept ${siteNetwork}`,
   );
   await weave(member, "route", "accept", siteNetwork);
   await site.becomes(member, machine, gateway);

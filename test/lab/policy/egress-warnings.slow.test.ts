@@ -104,7 +104,7 @@ function testWarnings(lab: ReturnType<typeof egressLab>, runtime: "docker" | "po
         "h1",
         `${runtime} run --rm --network weave ${flags} saved sh -c 'exec 2>&1; wget -qO- db.example.org; wget -qO- api.example.com'`,
       );
-    expect(await start("")).toMatch(/the image of \S+ has the label .*weave\.egress/);
+    expect(await start("")).toMatch(/the image of \S+ sets the .*weave\.egress\S* label/);
     expect(await start("-l weave.egress=db.example.org")).toContain("a trailing comma is enough");
     expect(await start("-l weave.egress=db.example.org,")).toMatch(/^hello\n.*bad address 'api/);
     expect(await start(label)).toMatch(/bad address 'db.*\nhello\n/);

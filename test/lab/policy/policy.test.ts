@@ -259,7 +259,7 @@ test("the admin learns which hosts enforce a policy, and why the others do not",
   });
   expect(await ask("h1", { records, hosts: ["h3"] })).toEqual({
     applied: false,
-    h3: "pending: its router has not answered",
+    h3: "pending: its router has not responded",
   });
 
   await lab.signal("h3", "SIGCONT");

@@ -41,7 +41,7 @@ describe("errors have the specification's numbers, and name what is wrong", () =
   const masqueradedElsewhere = network({ ipMasq: true, ipam: { gateway: "10.32.0.9" } });
   const table: readonly [string, CniRequest, number, RegExp][] = [
     ["no command", { command: "", config: {} }, 4, /CNI_COMMAND/],
-    ["an unknown command", { command: "MOVE", config: network() }, 4, /CNI_COMMAND is "MOVE"/],
+    ["an unknown command", { command: "MOVE", config: network() }, 4, /unknown CNI_COMMAND "MOVE"/],
     ["ADD with nothing", { command: "ADD", config: network() }, 4, /CNI_CONTAINERID, CNI_NETNS, CNI_IFNAME/],
     ["DEL without interface", { command: "DEL", container: "c", interface: "", config: network() }, 4, /CNI_IFNAME/],
     ["an id that is none", { ...add, container: "a b", config: network() }, 4, /CNI_CONTAINERID is "a b"/],
@@ -410,8 +410,8 @@ describe("faults", () => {
     const { pod, again, remove } = await add("checked", network({ isDefaultGateway: true }));
     const damages = {
       "route del default": /route to 0\.0\.0\.0/,
-      "-4 a flush eth0": /lacks the address/,
-      "link del eth0": /is gone/,
+      "-4 a flush eth0": /is missing address/,
+      "link del eth0": /no longer exists/,
     };
     for (const [damage, message] of Object.entries(damages))
       expect(await sh(pod, `ip ${damage}`).then(() => again("CHECK"))).toMatchObject(failed(100, message));

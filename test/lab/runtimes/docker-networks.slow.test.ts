@@ -90,7 +90,7 @@ describe.each(hosts)("Docker $release on $host", ({ host, number, next }) => {
       await type(`docker run -d --name on-${network} --network ${network} busybox`);
     await type("weave attach on-none; weave attach on-bridge");
     for (const name of ["on-none", "on-bridge"]) expect(await inside(name, get(web(next)))).toEqual(["hello"]);
-    expect(await lab.says(host, "weave attach on-host")).toContain("uses the host's own network");
+    expect(await lab.says(host, "weave attach on-host")).toContain("uses host networking");
   });
 
   test("network connect and disconnect leave the egress interface, the ports and multicast where they are", async () => {

@@ -130,7 +130,7 @@ test("the labels of an image choose no policy, and a container with a wrong labe
   const once = (words: string) => says("h2", `docker run --rm --network weave ${words} true`);
   await commit("sly", "weave.namespace=jail");
   for (const flags of ["", "-l weave.namespace=jail"])
-    expect(await once(`${flags} sly`)).toMatch(/image of .* has the label .*weave\.namespace/);
+    expect(await once(`${flags} sly`)).toMatch(/image of .* sets the .*weave\.namespace\S* label/);
   // A value that differs from the image's can only be the user's.
   await sh("h2", "docker run --rm --network weave -l weave.namespace=other sly true");
   expect(await once("-l weave.routes=default busybox")).toContain("unknown label weave.routes");

@@ -246,7 +246,9 @@ describe("podman", () => {
 
   test("a container with a wrong label does not start, nor one whose image has a label of weave", async () => {
     await sh("h2", "podman commit -q --change LABEL=weave.namespace=jail plain sly");
-    expect(await once("-l weave.namespace=jail sly", "true")).toMatch(/image of .* has the label .*weave\.namespace/);
+    expect(await once("-l weave.namespace=jail sly", "true")).toMatch(
+      /image of .* sets the .*weave\.namespace\S* label/,
+    );
     expect(await once(`-l weave.rout=default ${webImage}`, "true")).toContain("unknown label weave.rout.");
     expect(await once(`-l weave.name=a..b ${webImage}`, "true")).toContain("a..b");
     const spoofing = "-l weave.egress=192.0.2.1 -l weave.allow-address=10.32.9.1";

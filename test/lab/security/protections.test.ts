@@ -82,7 +82,7 @@ test("tables that cannot be restored stop all runtimes, until they are back", as
       await soon(() => failures("h1")).toContain(`table inet weave, section ${section}: `);
     expect(await says("h1", "weave status")).toMatch(/^h1 is NOT READY.*table inet weave, section spoofing: /s);
     expect(await problemCodesAt(lab, "h1")).toContain("fail protection");
-    const refusal = expect.stringContaining("cannot attach a container, because this host lacks");
+    const refusal = expect.stringContaining("cannot attach a container, because this host is missing");
     expect(await lab.exec("h1", "weave", "attach", pod.path)).toMatchObject({ status: 9, stderr: refusal });
     const config = { cniVersion: "1.0.0", name: "weave", type: "weave-net" };
     const added = await lab.cni("h1", { command: "ADD", container: "pod", netns: pod.path, config });

@@ -268,7 +268,7 @@ for one, (place, _) in places.items():
     test("the status warns of the other ports, and the router takes them when they are free", async () => {
       const program = await squat(...ofMetrics, ...atDns(293), "udp,0.0.0.0,6784");
       await lab.ok("h1", "weave", "launch", "--fast-path=trusted=10.99.0.0/16");
-      const warnings = ["cannot serve metrics", "the DNS server is not listening", "user 65534 uses UDP port 6784"];
+      const warnings = ["cannot serve metrics", "the DNS server is not listening", "user 65534 is using UDP port 6784"];
       const warned = async () => {
         const text = (await lab.client("h1").call("GET /v1/status")).router.warnings.join();
         return warnings.filter((warning) => text.includes(warning));
