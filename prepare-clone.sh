@@ -5,17 +5,17 @@ set -eu
 
 usage='usage: ./weave --install [WHAT]
 
-Install what a clone needs. ./weave, ./test/run and npm test do this by themselves.
-Only missing Debian packages need root; they are installed through sudo.
+Install what a clone needs. ./weave, ./test/run and npm test do this automatically.
+Root is needed only to install missing Debian packages, which is done with sudo.
 
   (nothing)  everything that weave needs to run: Debian packages, npm packages, Node 24 and the native code
   dev        also everything that the tests need, including Docker, podman and Chromium
-  check      the tools that check format, lint and types
+  check      the formatter, linter and type checker
   compiler   only the Debian packages that weave needs
   node       Node 24 and the npm packages that weave uses; needs no root and no compiler
   npm        also the npm packages that the tests use
   map        the web page that `weave map` serves
-  boringssl  the faster encryption that packages have; to go back to OpenSSL, remove build/boringssl'
+  boringssl  the faster encryption library that the packages use; to go back to OpenSSL, remove build/boringssl'
 
 cd "$(dirname "$0")"
 root=$PWD
@@ -139,7 +139,7 @@ chromium chromium"
 unpack_debian() {
   grep -qsxF "$unpacked_packages" build/debian/ready && return 0
   if ! command -v apt-get >/dev/null; then
-    say "this system has no apt-get, so the tests that need these packages will fail: $unpacked_packages"
+    say "apt-get is not available, so the tests that need these packages will fail: $unpacked_packages"
     return 0
   fi
   rm -rf build/debian
@@ -161,7 +161,7 @@ download_unpacked_packages() (
   apt-cache "$@" pkgnames >lists/names
   names=
   for package in $unpacked_packages; do
-    found=$(grep -Ex "$package" lists/names) || { echo "apt knows no package $package" && exit 1; }
+    found=$(grep -Ex "$package" lists/names) || { echo "apt cannot find package $package" && exit 1; }
     names="$names $found"
   done
   # shellcheck disable=SC2086 # several packages
@@ -256,7 +256,7 @@ restore_ownership_on_exit
 check_write_access
 # One installation at a time. A second one waits, and then finds everything done.
 exec 9>build/lock
-flock --nonblock 9 || { say "waiting for another installation in this clone" && flock 9; }
+flock --nonblock 9 || { say "waiting for another installation in this clone to finish" && flock 9; }
 # Sources that change during the build are newer than this stamp, so the next run builds them.
 touch build/ready.started
 

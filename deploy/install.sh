@@ -11,16 +11,16 @@ usage() {
   cat <<END
 usage: install.sh [--version VERSION]
 
-Install weave with apt or dnf, which verify its signature. Run it as root on Debian 12, Ubuntu 22.04, RHEL 9, a later
+Install weave with apt or dnf, which verify its signature. Run this as root on Debian 12, Ubuntu 22.04, RHEL 9, a later
 release, or a distribution based on one of them.
 
-  (no option)        install the latest release, and get later ones with the host's other updates
+  (no option)        install the latest release, and receive new releases with the host's other updates
   --version VERSION  install this release or release candidate, and keep it until you run install.sh again
 
 Example:
   sh install.sh --version 0.3.0
 
-Exit codes: 0 done, 64 wrong usage, 69 unsupported host, or apt or dnf failed, 77 not root
+Exit codes: 0 success, 64 usage error, 69 unsupported host or apt/dnf failure, 77 not run as root
 END
 }
 
@@ -31,11 +31,11 @@ main() {
     1:--help | 1:-h) usage && return ;;
     2:--version)
       version=${2#v}
-      echo "$version" | grep -qxE '[0-9.]+(-rc\.[0-9]+)?' || fail 64 "'$2' is not a valid version, such as 0.3.0"
+      echo "$version" | grep -qxE '[0-9.]+(-rc\.[0-9]+)?' || fail 64 "'$2' is not a valid version. Use a version such as 0.3.0"
       ;;
     *) fail 64 "not valid: $*. See install.sh --help" ;;
   esac
-  [ -n "$repository" ] || fail 64 "this copy does not belong to a release. Use the install.sh of a release"
+  [ -n "$repository" ] || fail 64 "this script is not from a release. Download install.sh from a release"
   check_host
   PATH=$PATH:/usr/sbin:/sbin
   umask 022
@@ -76,11 +76,11 @@ check_host() {
   fi
   case $architecture in
     amd64 | x86_64 | arm64 | aarch64) ;;
-    *) fail 69 "this system is $architecture; weave needs a 64-bit system for amd64 or arm64" ;;
+    *) fail 69 "this system is $architecture; weave requires a 64-bit amd64 or arm64 system" ;;
   esac
   libc=$(getconf GNU_LIBC_VERSION)
   printf '%s\n' 'glibc 2.34' "$libc" | sort --version-sort --check=quiet ||
-    fail 69 "$system is too old: it has $libc, and weave needs 2.34 (Debian 12, Ubuntu 22.04, RHEL 9)"
+    fail 69 "$system is too old: it has $libc, but weave requires 2.34 (Debian 12, Ubuntu 22.04, RHEL 9)"
   [ "$(id -u)" = 0 ] || fail 77 "run this as root, for example with: sudo sh"
 }
 
@@ -148,32 +148,32 @@ add_kernel_modules() {
   modules=/lib/modules/$(uname -r)
   if [ ! -d "$modules" ] || grep -qs /br_netfilter.ko "$modules/modules.dep" "$modules/modules.builtin"; then return; fi
   quietly dnf --assumeyes install "kernel-modules-extra-$(uname -r)" ||
-    echo "Warning: policies need the kernel module br_netfilter. Run dnf install kernel-modules-extra, and reboot" >&2
+    echo "Warning: policies require the br_netfilter kernel module. Run dnf install kernel-modules-extra and reboot" >&2
 }
 
 report() {
   # Warn if another `weave` comes first in PATH, such as the command of Weave Net.
   first=$(command -v weave || true)
   [ "$(readlink -f "$first")" = /usr/libexec/weave/weave ] ||
-    echo "Warning: $first is another program and comes first in PATH. Remove it, or run /usr/bin/weave" >&2
+    echo "Warning: $first is a different program that comes first in PATH. Remove it, or run /usr/bin/weave" >&2
   if [ -z "$version" ]; then
-    echo "New releases arrive with this host's other updates, also with unattended ones."
+    echo "New releases will be installed with this host's other updates, including unattended upgrades."
   else
-    echo "This host gets no updates of weave until you run install.sh without --version."
+    echo "This host will not receive weave updates until you run install.sh without --version."
   fi
   if [ "$before" = "$(installed_version)" ]; then
-    echo "weave $before is installed already."
+    echo "weave $before is already installed."
     return
   elif [ -n "$before" ]; then
     echo "Installed weave $(installed_version) (was $before). Check it with: weave status"
     return
   fi
   cat <<END
-Installed weave $(installed_version). It does not run yet. Open TCP and UDP port 6783 on a host that all others can reach, then:
+Installed weave $(installed_version). It is not running yet. Open TCP and UDP port 6783 on a host that all others can reach, then run:
 
   weave launch      on that host
-  weave invite      there, for each other host; it prints a token
-  weave join TOKEN  on the other host
+  weave invite      on that host, once for each additional host, to print a token
+  weave join TOKEN  on each additional host
 END
 }
 
@@ -191,7 +191,7 @@ apt_get() {
   for attempt in $(seq 200); do
     if quietly env LC_ALL=C DEBIAN_FRONTEND=noninteractive apt-get --yes "$@"; then return; fi
     grep -q '^E: Could not get lock' "$work/log" || return 1
-    [ "$attempt" != 1 ] || echo "Another program is using apt. Waiting for up to 10 minutes"
+    [ "$attempt" != 1 ] || echo "Another program is using apt. Waiting up to 10 minutes"
     sleep 3
   done
   manager_failed

@@ -34,7 +34,7 @@ while :; do
   case $status in 0 | 64 | 69 | 73 | 78) exit "$status" ;; esac
   IFS=. read -r now _ </proc/uptime
   [ $((now - started)) -lt 60 ] || pause_ms=100
-  echo "weave: the router ended with status $status; starting it again in $pause_ms ms" >&2
+  echo "weave: the router exited with status $status; restarting it in $pause_ms ms" >&2
   run sleep "$((pause_ms / 1000)).$((pause_ms % 1000 / 100))"
   pause_ms=$((pause_ms < 15000 ? 2 * pause_ms : 30000))
 done

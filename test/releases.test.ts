@@ -47,7 +47,7 @@ test("a program that needs another library cannot be packaged", async () => {
 test.for([
   [["--help"], 0, "usage: ./deploy/build"],
   [["riscv64"], 64, "unknown argument 'riscv64'"],
-  [["amd64", "arm64"], 64, "give one architecture"],
+  [["amd64", "arm64"], 64, "specify one architecture"],
 ] as const)("deploy/build %j answers without building", async ([words, status, text]) => {
   const { stdout, stderr } = await run(inClone("deploy/build"), words, { acceptStatus: [status], timeoutMs });
   expect(stdout + stderr).toContain(text);
@@ -66,7 +66,7 @@ test.for([
   [{ GITHUB_REF_NAME: `v${version}-rc1` }, "not of the form"],
   // Helm rejects a number with a leading zero.
   [{ GITHUB_REF_NAME: `v${version}-rc.01` }, "not of the form"],
-  [{ GITHUB_REF_NAME: `v${version}` }, "set the repository's variable REGISTRY"],
+  [{ GITHUB_REF_NAME: `v${version}` }, "set the REGISTRY repository variable"],
   [{ GITHUB_REF_NAME: `v${version}-rc.10`, REGISTRY: "127.0.0.1:1" }, "cannot log in to 127.0.0.1:1"],
 ] as const)("the first job stops a release with %o", async ([variables, text]) => {
   const repository = { GITHUB_SERVER_URL: "http://127.0.0.1:1", GITHUB_REPOSITORY: "a/b", REGISTRY: "" };

@@ -25,7 +25,7 @@ command -v apt-get >/dev/null ||
 
 sudo=
 if [ "$(id -u)" != 0 ]; then
-  say "these packages are missing, and installing them needs root: $missing"
+  say "these packages are missing, and installing them requires root: $missing"
   # Any prompt for the password appears here, before the progress line.
   command -v sudo >/dev/null && sudo true ||
     stop "run this once as root, then try again:" "  apt-get update && apt-get satisfy --no-install-recommends '$missing'"

@@ -2,7 +2,7 @@
 # It reads no recovery phrase. Terraform's state will contain the admins' keys and the workers' token.
 
 variable "directory" {
-  description = "The directory that weave prepare has written"
+  description = "The directory that weave prepare created"
   type        = string
 }
 
@@ -16,7 +16,7 @@ locals {
 }
 
 output "admins" {
-  description = "The user data of each admin, by its name"
+  description = "The user data for each admin, keyed by name"
   sensitive   = true
   value = {
     for name in fileset(var.directory, "*.admin") : trimsuffix(name, ".admin") => templatefile(local.template, {
@@ -27,7 +27,7 @@ output "admins" {
 }
 
 output "worker" {
-  description = "The user data of all workers"
+  description = "The user data for all workers"
   sensitive   = true
   value = templatefile(local.template, {
     secret      = trimspace(file("${var.directory}/workers.token"))

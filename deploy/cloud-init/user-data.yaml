@@ -37,7 +37,7 @@ write_files:
   - path: /etc/systemd/system/metadata-guard.service
     content: |
       [Unit]
-      Description=Keep containers from the cloud's metadata service
+      Description=Block container access to the cloud metadata service
       Before=weave.service docker.service containerd.service podman-restart.service
 
       [Service]

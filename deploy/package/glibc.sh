@@ -40,7 +40,7 @@ check_file() {
     release=$(release_of "$version")
     case $release in glibc*) limit=$oldest_glibc ;; *) limit=$oldest_gcc ;; esac
     if $portable && ! is_at_most "${release#* }" $limit; then
-      refuse "$version, which RHEL 9 or Ubuntu 22.04 lacks. Build on Debian 12; objdump -T shows the symbols"
+      refuse "$version, which RHEL 9 or Ubuntu 22.04 does not have. Build on Debian 12; objdump -T shows the symbols"
     fi
     echo "$release"
   done

@@ -6,7 +6,7 @@ fail() {
   exit "$1"
 }
 
-[ $# = 1 ] || fail 64 "name one folder for the release's files. See deploy/README.md"
+[ $# = 1 ] || fail 64 "specify one directory for the release files. See deploy/README.md"
 out=$(readlink -m "$1")
 cd "$(dirname "$0")/../.." || exit
 PATH=$PWD/build/release-programs:$PWD/build/kubernetes-clients:$PATH
@@ -19,7 +19,7 @@ echo "$tag" | grep -qxE 'v[0-9]+\.[0-9]+\.[0-9]+(-rc\.[1-9][0-9]*)?' || fail 65 
 version=${tag#v}
 [ "${version%-rc.*}" = "$final_version" ] || fail 65 "the tag is $tag, but package.json has version $final_version"
 for key in version appVersion; do
-  grep -qxF "$key: $final_version" deploy/helm/weave/Chart.yaml || fail 65 "the tag is $tag, but Chart.yaml has another $key"
+  grep -qxF "$key: $final_version" deploy/helm/weave/Chart.yaml || fail 65 "the tag is $tag, but Chart.yaml has a different $key"
 done
 case $(grep -m 1 '^## ' CHANGELOG.md) in
   '## Unreleased' | "## $final_version" | "## $final_version "*) ;;
@@ -31,7 +31,7 @@ repository=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY
 identity=$repository/.github/workflows/release.yml@refs/tags/$tag
 registry=${REGISTRY:-}
 [ -n "$registry" ] ||
-  fail 78 "set the repository's variable REGISTRY to the host name of its container registry. See deploy/README.md"
+  fail 78 "set the REGISTRY repository variable to the container registry's host name. See deploy/README.md"
 image=$(echo "$registry/$GITHUB_REPOSITORY" | tr '[:upper:]' '[:lower:]')
 chart=$image/charts/weave
 
@@ -51,7 +51,7 @@ token_issuer() {
 log_in_to_registry() {
   export DOCKER_CONFIG="$work" REGISTRY_AUTH_FILE="$work/config.json" HELM_REGISTRY_CONFIG="$work/config.json"
   echo "${GITHUB_TOKEN:?}" | skopeo login --username "${GITHUB_ACTOR:?}" --password-stdin "$registry" ||
-    fail 69 "cannot log in to $registry. Check the repository's variable REGISTRY"
+    fail 69 "cannot log in to $registry. Check the REGISTRY repository variable"
 }
 
 # digest_of REFERENCE: prints the digest of an image's manifest. REFERENCE is in skopeo's notation.

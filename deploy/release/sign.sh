@@ -32,7 +32,7 @@ write_notes() {
   options=''
   if $is_candidate; then
     options=" -s -- --version $version"
-    printf '%s\n\n' 'This is a release candidate. A host that installs it gets no updates until you run install.sh without `--version`.'
+    printf '%s\n\n' 'This is a release candidate. A host that installs it will not receive updates until you run install.sh without `--version`.'
   fi
   cat <<END
 On each host, as root:

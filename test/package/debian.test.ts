@@ -139,7 +139,7 @@ describe("the Debian package", () => {
         const before = await Promise.all(["weave", "weave-datapath"].map(processOf));
         await othersRemembered(async () => [JSON.parse(await machine.ok("weave", "status", "--json")) as StatusView]);
         expect(await machine.ok(...installer)).toContain(`${next} (was ${version})`);
-        expect(await machine.ok(...installer)).toContain(`${next} is installed already`);
+        expect(await machine.ok(...installer)).toContain(`${next} is already installed`);
         await machine.ok("weave", "status", "--ready", "--wait", "60s");
         const after = await Promise.all(["weave", "weave-datapath"].map(processOf));
         expect(after[0]).not.toBe(before[0]);
@@ -177,7 +177,10 @@ describe("the Debian package", () => {
       expect(await second.ok("sh", "-c", "ls /usr/bin; ps -eww -o args")).not.toMatch(/^weave$|libexec\/weave/m);
       await second.ok("install", "/usr/bin/true", "/usr/sbin/weave");
       const again = await second.exec(...installer);
-      expect(again).toMatchObject({ status: 0, stderr: expect.stringContaining("/usr/sbin/weave is another program") });
+      expect(again).toMatchObject({
+        status: 0,
+        stderr: expect.stringContaining("/usr/sbin/weave is a different program"),
+      });
       await second.ok("systemctl", "start", "weave");
       await second.ok("ip", "netns", "exec", "app", "ping", "-c1", "-w60", mesh.address(names[0]));
     });

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: weave
-description: A decentralized, encrypted container network as a cluster's network
+description: A decentralized, encrypted pod network for Kubernetes
 type: application
 version: 0.3.0
 appVersion: 0.3.0

@@ -68,7 +68,7 @@ describe.runIf(process.env["WEAVE_TEST_FULL"] === "1")("with the real program", 
     [{ options: { relay: false } }, "got boolean, want string"],
     [{ options: { "metrics-address": "192.0.2.1:6782" } }, "does not match"],
     [{ sites: { server: "example.com" } }, "does not match"],
-    [{ sites: { server: "203.0.113.1" }, options: { mode: "routed" } }, "addresses on the mesh"],
+    [{ sites: { server: "203.0.113.1" }, options: { mode: "routed" } }, "requires nodes to have mesh addresses"],
     [{ image: "" }, "/image"],
     [{ resources: { routre: {} } }, "'routre' not allowed"],
   ])("%j is refused", async (values, reason) => {

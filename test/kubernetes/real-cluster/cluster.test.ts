@@ -84,12 +84,12 @@ test("an agent's token changes only weave's part of its own Node", { timeout: 18
     { annotations: { other: "" } },
     { finalizers: ["example.com/never-deleted"] },
   ])
-    expect(await patch("nodes/h1/status", { metadata })).toContain("no metadata but");
+    expect(await patch("nodes/h1/status", { metadata })).toContain("any metadata except");
   for (const status of [
     { addresses: [{ type: "ExternalIP", address: addressOf("h2") }] },
     { conditions: [{ type: "Ready", status: "False" }] },
   ])
-    expect(await patch("nodes/h1/status", { status })).toContain("no status but");
+    expect(await patch("nodes/h1/status", { status })).toContain("any status except");
   for (const path of ["nodes/h1", "namespaces/weave/configmaps/weave-mesh", "namespaces/weave/secrets/weave-admin"])
     expect(await patch(path, key)).toContain("cannot patch");
 });

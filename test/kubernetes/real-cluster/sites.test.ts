@@ -149,10 +149,10 @@ test("the controller's token changes no more than its part", async () => {
     { taints: null },
     { taints: [{ key: "dedicated", effect: "NoExecute" }] },
   ])
-    expect(await patch("nodes/h1", { spec })).toContain("no spec, except");
+    expect(await patch("nodes/h1", { spec })).toContain("the spec, except");
   await kubectl("taint", "node", "h1", "dedicated-");
-  expect(await patch("nodes/h1", { metadata: { labels: { trusted: "" } } })).toContain("no metadata but");
-  expect(await patch("nodes/h1/status", { status: { conditions: null } })).toContain("no status but");
+  expect(await patch("nodes/h1", { metadata: { labels: { trusted: "" } } })).toContain("any metadata except");
+  expect(await patch("nodes/h1/status", { status: { conditions: null } })).toContain("any status except");
   for (const { metadata } of [...(await podsOf("exporter")).slice(0, 1), ...(await webPods()).slice(0, 1)])
     await expect(kubectl("delete", "pod", metadata.name, ...asController)).rejects.toThrow("may delete only");
 });

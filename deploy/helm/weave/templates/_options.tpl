@@ -5,7 +5,7 @@
 {{- $options = merge (dict) $options (dict "metrics-address" "0.0.0.0:6782") -}}
 {{- end -}}
 {{- if .Values.services.offer -}}
-{{- if .Values.secondary -}}{{- fail "services.offer needs weave as the pod network: set secondary=false" -}}{{- end -}}
+{{- if .Values.secondary -}}{{- fail "services.offer requires weave to be the pod network; set secondary=false" -}}{{- end -}}
 {{- $options = merge (dict) $options (dict "offer-services" .Values.services.domain) -}}
 {{- end -}}
 {{- /* A cluster that joins has the mesh's range. Only another range than the default is a choice of the user. */ -}}

@@ -17,7 +17,7 @@ spec:
       expression: >-
         object.spec.?externalIPs.orValue([]).exists(ip, oldObject == null || !(ip in oldObject.spec.?externalIPs.orValue([])))
   validations:
-    - message: externalIPs can capture the traffic of any pod or host, so adding one needs the permission to patch services/status
+    - message: externalIPs can capture the traffic of any pod or host, so adding one requires permission to patch services/status
       reason: Forbidden
       expression: >-
         authorizer.group('').resource('services').subresource('status').namespace(request.namespace).check('patch').allowed()

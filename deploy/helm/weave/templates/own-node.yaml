@@ -36,21 +36,21 @@ spec:
     - name: conditions
       expression: "variables.status.map(s, has(s.conditions) ? s.conditions.filter(c, c.type != 'NetworkUnavailable') : [])"
   validations:
-    - message: an agent of weave may change only its own Node
+    - message: a weave agent may change only its own Node
       reason: Forbidden
       expression: >-
         !variables.isAgent || request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([]) == [object.metadata.name]
-    - message: weave may change no metadata but the annotations weave/*
+    - message: weave may not change any metadata except weave/* annotations
       reason: Forbidden
       expression: >-
         variables.metadata.all(a, variables.metadata.all(b, a.all(k, k in ['annotations', 'managedFields'] || k in b && a[k] == b[k])))
         && variables.annotations.all(a, variables.annotations.all(b, a.all(k, k.startsWith('weave/') || k in b && a[k] == b[k])))
-    - message: weave may change no status but the condition NetworkUnavailable
+    - message: weave may not change any status except the NetworkUnavailable condition
       reason: Forbidden
       expression: >-
         variables.status.all(a, variables.status.all(b, a.all(k, k in variables.writable || k in b && a[k] == b[k])))
         && variables.conditions[0] == variables.conditions[1]
-    - message: weave may change no spec, except to remove the taint node.cloudprovider.kubernetes.io/uninitialized
+    - message: weave may not change the spec, except to remove the node.cloudprovider.kubernetes.io/uninitialized taint
       reason: Forbidden
       expression: >-
         variables.spec.all(a, variables.spec.all(b, a.all(k, k == 'taints' || k in b && a[k] == b[k])))

@@ -1,6 +1,6 @@
 {{- if .Values.sites }}
 {{- if or .Values.secondary (eq (index .Values.options "mode" | default "") "routed") }}
-{{- fail "the value sites needs nodes with addresses on the mesh: remove secondary and options.mode=routed" }}
+{{- fail "the sites value requires nodes to have mesh addresses; remove secondary and options.mode=routed" }}
 {{- end }}
 # A pod in its node's network keeps the podIP with which it started. The controller deletes it if the node has another address now,
 # and if a workload replaces it. This policy lets it delete no other pod.
@@ -17,7 +17,7 @@ spec:
     - name: controller
       expression: request.userInfo.username == 'system:serviceaccount:{{ .Release.Namespace }}:weave-controller'
   validations:
-    - message: weave may delete only a workload's pod that has a former address of its node
+    - message: weave may delete only workload pods that still use a previous address of their node
       reason: Forbidden
       expression: >-
         oldObject.spec.?hostNetwork.orValue(false) && oldObject.status.podIP != oldObject.status.hostIP
