@@ -6,7 +6,7 @@ export type AllowlistOwner = Json<typeof AllowlistOwner>;
 export const AllowlistOwner = v.object({
   scope: about(
     v.picklist(["container", "host", "mesh"]),
-    "`container`: one container's own list. `host`: a network's list on this host. `mesh`: a network's list on all hosts, which an admin has signed.",
+    "`container`: the allowlist of a single container. `host`: a network's allowlist on this host. `mesh`: a network's allowlist on all hosts, signed by an admin.",
   ),
   name: about(v.string(), "The name of the container or of the network."),
 });
@@ -23,7 +23,7 @@ export function allowlistName({ scope, name }: AllowlistOwner): string {
 export type MissingEntry = Json<typeof MissingEntry>;
 export const MissingEntry = v.object({
   ...AllowlistOwner.entries,
-  entry: about(v.string(), "The entry with which this list would have allowed the connection."),
+  entry: about(v.string(), "The entry that this allowlist would have needed to allow the connection."),
 });
 
 export type AllowlistView = Json<typeof AllowlistView>;
@@ -32,15 +32,15 @@ export const AllowlistView = v.object({
   entries: about(v.array(v.string()), "The allowed destinations, such as `*.example.org:443`."),
   initial: about(
     v.nullable(v.array(v.string())),
-    "The entries in the label `weave.egress`. Null for a list of the mesh.",
+    "The entries in the `weave.egress` label. Null for a mesh-wide allowlist.",
   ),
-  containers: about(v.array(v.string()), "The running containers of this host to which the list applies."),
+  containers: about(v.array(v.string()), "The running containers on this host that the allowlist applies to."),
 });
 
 export type AllowlistEdit = Json<typeof AllowlistEdit>;
 const AllowlistEdit = v.object({
-  container: v.optional(about(word, "The name or id of a container. Give either this field or `network`.")),
-  network: v.optional(about(word, "The name of a network that has a list on this host.")),
+  container: v.optional(about(word, "The name or id of a container. Specify either this field or `network`.")),
+  network: v.optional(about(word, "The name of a network that has an allowlist on this host.")),
   add: v.optional(requestListOf(word), []),
   remove: v.optional(requestListOf(word), []),
 });
@@ -51,7 +51,7 @@ const EditedAllowlistView = v.object({
   changed: v.boolean(),
   warnings: about(
     v.array(v.string()),
-    "Added entries that another list still denies, and removed entries that a wider entry still allows.",
+    "Added entries that another allowlist still denies, and removed entries that a wider entry still allows.",
   ),
 });
 
@@ -59,12 +59,14 @@ const EditedAllowlistView = v.object({
 export const allowlistRoutes = {
   "GET /v1/allowlists": {
     summary: "List the egress allowlists of this host's containers and networks",
-    request: v.object({ container: v.optional(about(word, "Only the lists that apply to this container.")) }),
+    request: v.object({
+      container: v.optional(about(word, "Return only the allowlists that apply to this container.")),
+    }),
     answer: v.array(AllowlistView),
     errors: ["CONTAINER_UNKNOWN"],
   },
   "POST /v1/allowlists/edit": {
-    summary: "Add entries to a list, or remove them. The answer comes when the kernel enforces the new list",
+    summary: "Add or remove allowlist entries. Returns once the kernel is enforcing the new allowlist",
     request: AllowlistEdit,
     answer: EditedAllowlistView,
     errors: ["CONTAINER_UNKNOWN", "ALLOWLIST_UNKNOWN", "NETWORK_REFUSED"],

@@ -37,9 +37,12 @@ const AnnounceRequest = v.object({
 });
 const ApprovalRequest = v.object({
   network,
-  host: about(word, "The name, id or key of the host that the approval is for."),
+  host: about(word, "The name, id or key of the host to approve."),
   use: v.optional(
-    about(v.boolean(), "The approval lets a confined host use the routes to the network, but not be their gateway."),
+    about(
+      v.boolean(),
+      "The approval lets a confined host use the routes to the network, but not act as their gateway.",
+    ),
     false,
   ),
 });
@@ -47,15 +50,15 @@ const ApprovalRequest = v.object({
 export const routeNamesMax = 256;
 export type AnnouncedRouteName = Json<typeof AnnouncedRouteName>;
 const AnnouncedRouteName = v.object({
-  name: about(word, "Such as `printer`. A request may append the mesh's domain; a response never includes it."),
-  address: about(word, "An IPv4 address of the route's network."),
+  name: about(word, "A name such as `printer`. A request may append the mesh's domain; a response never includes it."),
+  address: about(word, "An IPv4 address in the route's network."),
 });
 const ApproveRequest = v.object({
   ...ApprovalRequest.entries,
   names: v.optional(
     about(
       listOf(AnnouncedRouteName, routeNamesMax),
-      "DNS names of machines in the network. They replace the approval's current names, which stay if the field is absent. Not allowed together with `use`.",
+      "DNS names of machines in the network. They replace the approval's current names, which are kept if the field is absent. Cannot be combined with `use`.",
     ),
   ),
 });
@@ -69,17 +72,17 @@ export const RouteView = v.object({
   host,
   state: about(
     v.picklist(["active", "standby", "down", "unapproved", "closed", "refused"]),
-    "`active`: the host is the gateway. `standby`: it can take over. `down`: it does not answer. `unapproved`: an admin must approve the route. `closed`: this host is confined, and no admin has approved that it uses the route. `refused`: see `services.refusal`.",
+    "`active`: the host is the gateway. `standby`: it can take over. `down`: it is not responding. `unapproved`: an admin must approve the route. `closed`: this host is confined, and no admin has approved its use of the route. `refused`: see `services.refusal`.",
   ),
   twoWay: v.boolean(),
   names,
   conflict: about(
     v.nullable(v.string()),
-    "A network of this host that overlaps the route. If there is one, only containers with `--route` use the route, unless the route leads to Services.",
+    "A network on this host that overlaps the route. If there is one, only containers with `--route` use the route, unless the route leads to Services.",
   ),
   unaccepted: about(
     v.nullable(v.picklist(["public", "name-server", "limit"])),
-    "Why this host's programs use the route only after `PUT /v1/routes/accepted`. `public`: the route contains public addresses. `name-server`: it contains a name server of this host. `limit`: this host joined for some networks only.",
+    "Why this host's programs cannot use the route without `PUT /v1/routes/accepted`. `public`: the route contains public addresses. `name-server`: it contains one of this host's DNS servers. `limit`: this host joined for specific networks only.",
   ),
   services: about(
     v.nullable(v.object({ cluster: v.string(), domain: v.string(), refusal: v.nullable(v.string()) })),
@@ -93,7 +96,7 @@ export const RoutesView = v.object({
   routes: v.array(RouteView),
   approvals: about(
     v.array(v.object({ network, host, names })),
-    "The hosts that may be gateways, also for networks that they do not announce.",
+    "The hosts that may act as gateways, including for networks that they do not announce.",
   ),
   uses: about(v.array(v.object({ network, host })), "The networks whose routes confined hosts are approved to use."),
   accepted: about(
@@ -102,7 +105,7 @@ export const RoutesView = v.object({
   ),
   exported: about(
     v.array(v.string()),
-    "The mesh's addresses that two-way networks reach through this host, for BGP: the range, or in a routed mesh the host's blocks.",
+    "The mesh addresses that two-way networks reach through this host, for use with BGP. This is the mesh's range or, in a routed mesh, the host's blocks.",
   ),
 });
 
@@ -113,19 +116,19 @@ export const announcedRouteOperations = {
     answer: RoutesView,
   },
   "PUT /v1/routes": {
-    summary: "Announce a route through this host. Repeating the request is safe",
+    summary: "Announce a route through this host. This request is idempotent",
     request: AnnounceRequest,
     answer: withChanged(RouteView),
     errors: ["ROUTE_INVALID", "ROUTE_REFUSED"],
   },
   "DELETE /v1/routes": {
-    summary: "Withdraw a route of this host",
+    summary: "Stop announcing a route through this host",
     request: RouteRequest,
     answer: ChangeView,
     errors: ["ROUTE_INVALID", "ROUTE_UNKNOWN"],
   },
   "PUT /v1/routes/services": {
-    summary: "Offer the Services of this node's cluster. A request without an offer withdraws it",
+    summary: "Offer the Services of this node's cluster. A request without an offer removes the current one",
     request: OfferRequest,
     answer: v.object({
       client: about(v.nullable(v.string()), "The source address that pods see on connections from other hosts."),
@@ -139,24 +142,24 @@ export const announcedRouteOperations = {
     errors: ["ROUTE_INVALID"],
   },
   "DELETE /v1/routes/accepted": {
-    summary: "Take back the acceptance of a network's routes",
+    summary: "Decline previously accepted routes to a network",
     request: RouteRequest,
     answer: ChangeView,
     errors: ["ROUTE_INVALID", "ROUTE_UNKNOWN", "EXPOSE_REFUSED"],
   },
   "PUT /v1/routes/approvals": {
-    summary: "Allow a host to be the gateway to a network, or to use its route",
+    summary: "Allow a host to act as the gateway to a network, or to use its route",
     request: ApproveRequest,
     answer: v.object({
       changed,
       names,
-      removedNames: about(v.array(v.string()), "The names that the approval had before, and has no longer."),
+      removedNames: about(v.array(v.string()), "The names that were removed from the approval."),
       warnings: v.array(v.string()),
     }),
     errors: ["ROUTE_INVALID", "NAME_INVALID", "NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS"],
   },
   "DELETE /v1/routes/approvals": {
-    summary: "Withdraw the approval of a route, with its names",
+    summary: "Revoke a route's approval, including its names",
     request: ApprovalRequest,
     answer: ChangeView,
     errors: ["ROUTE_INVALID", "ROUTE_UNKNOWN", "NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS"],
@@ -165,7 +168,7 @@ export const announcedRouteOperations = {
 
 /** Why a host's root must accept a route, for each value of `RouteView.unaccepted`. */
 export const unacceptedReasons = {
-  public: "it has public addresses",
-  "name-server": "it has a name server of this host",
-  limit: "this host joined for some networks only",
+  public: "it contains public addresses",
+  "name-server": "it contains one of this host's DNS servers",
+  limit: "this host joined for specific networks only",
 } as const;

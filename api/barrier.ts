@@ -21,14 +21,14 @@ export const RecordVersionView = v.object({
     v.pipe(v.string(), v.maxLength(recordKeyLengthMax), v.regex(/^[ -~]+$/)),
     "Identifies the record in its set. Treat it as opaque.",
   ),
-  epoch: about(upTo(2 ** 32 - 1), "Records of one key are ordered by epoch, and then by version."),
+  epoch: about(upTo(2 ** 32 - 1), "Records with the same key are ordered by epoch, and then by version."),
   version: upTo(2 ** 48 - 1),
 });
 
 export type SettledView = Json<typeof SettledView>;
 export const SettledView = v.object({
   settled: about(v.boolean(), "True if nothing is pending and nothing has failed."),
-  pending: about(v.array(v.string()), "The parts of the router that were still working when the time ran out."),
+  pending: about(v.array(v.string()), "The parts of the router that were still working when the request timed out."),
   failed: about(
     v.array(v.object({ name: v.string(), reason: v.string() })),
     "The parts whose last attempt failed. The router keeps retrying them.",
@@ -41,36 +41,37 @@ export const HostAppliedView = v.object({
   name: v.string(),
   state: about(
     v.picklist(["applied", "pending", "failed", "unreachable"]),
-    "`applied`: the host claims to have these or newer versions on disk and in the kernel. `pending`: it lacks a record, is still working, or is part of the mesh but has not answered. `failed`: it has the records, but a part of its router has failed.",
+    "`applied`: the host reports that it has these or newer versions on disk and in the kernel. `pending`: it is missing a record, is still working, or is part of the mesh but has not responded. `failed`: it has the records, but part of its router has failed.",
   ),
-  reasons: about(v.array(v.string()), "Why the host is pending or has failed. Other hosts tell this only to admins."),
+  reasons: about(v.array(v.string()), "Why the host is pending or has failed. Other hosts report this only to admins."),
 });
 
 export const barrierRoutes = {
   "GET /v1/settled": {
     summary: "Wait until this router has applied everything that it had received at the time of the call",
-    request: v.object({ timeoutMs: v.optional(about(upTo(barrierMsMax), "The longest wait."), 10_000) }),
+    request: v.object({ timeoutMs: v.optional(about(upTo(barrierMsMax), "The maximum time to wait."), 10_000) }),
     answer: SettledView,
   },
   "GET /v1/records": {
-    summary: "List the versions of records: the named ones, or else all that this host or the recovery key has signed",
+    summary:
+      "List record versions, either for the named records or for all records signed by this host or the recovery key",
     request: v.object({
       values: v.optional(about(requestListOf(word), "Names of shared values.")),
-      members: v.optional(about(requestListOf(word), "Hosts, for the records about their membership.")),
+      members: v.optional(about(requestListOf(word), "The hosts whose membership records to list.")),
     }),
     answer: v.array(RecordVersionView),
     errors: ["API_NOT_FOUND", "PEER_UNKNOWN", "PEER_AMBIGUOUS"],
   },
   "POST /v1/applied": {
-    summary: "Ask hosts whether they have applied versions of records",
+    summary: "Ask hosts whether they have applied specific record versions",
     request: v.object({
       records: v.optional(
-        about(listOf(RecordVersionView, recordsMax), "Default: the answer of `GET /v1/records` without names."),
+        about(listOf(RecordVersionView, recordsMax), "Defaults to the response from `GET /v1/records` without names."),
       ),
       hosts: v.optional(about(requestListOf(word), "Default: all members, including this host.")),
-      except: v.optional(about(requestListOf(word), "Hosts not to ask, such as one that is being confined."), []),
+      except: v.optional(about(requestListOf(word), "Hosts to skip, such as one that is being confined."), []),
       timeoutMs: v.optional(
-        about(upTo(barrierMsMax), "How long to repeat the question to pending hosts. With 0, each is asked once."),
+        about(upTo(barrierMsMax), "How long to keep polling pending hosts. If 0, each host is asked once."),
         0,
       ),
     }),

@@ -14,17 +14,17 @@ import { about, ChangeView, done, withChanged, word } from "./schema.ts";
 export const intrudersMax = 32;
 
 const cluster = about(word, "The cluster's name in the mesh.");
-const host = about(word, "A name, id or key of a host.");
+const host = about(word, "A host name, id or key.");
 
 export const clusterRoutes = {
   "PUT /v1/cluster/role": {
-    summary: "Request that this host becomes a node of a cluster. On an admin, the request is approved at once",
+    summary: "Request that this host become a node of a cluster. On an admin, the request is approved immediately",
     request: v.object({ cluster }),
     answer: withChanged(v.object({ isApproved: v.boolean() })),
     errors: ["CLUSTER_UNKNOWN", "NODE_ROLE_REFUSED"],
   },
   "DELETE /v1/cluster/role": {
-    summary: "End this host's node role, and disconnect its pods. The host stays a member",
+    summary: "Remove this host's node role and disconnect its pods. The host remains a member",
     answer: ChangeView,
     errors: ["NODE_ROLE_REFUSED"],
   },
@@ -35,27 +35,30 @@ export const clusterRoutes = {
     errors: ["NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS", "NODE_ROLE_REFUSED"],
   },
   "DELETE /v1/cluster/approvals/{host}": {
-    summary: "Withdraw the approval of a host's node role",
+    summary: "Revoke a host's node role approval",
     request: v.object({ host }),
     answer: ChangeView,
     errors: ["NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS"],
   },
   "POST /v1/cluster/agent": {
-    summary: "Report that a Kubernetes agent runs beside this router, and ask whether it may work",
+    summary: "Report that a Kubernetes agent is running alongside this router, and ask whether it may proceed",
     request: v.object({
       fingerprint: v.optional(about(publicKey, "The public recovery key of the mesh that the cluster belongs to.")),
       cluster: v.optional(cluster),
     }),
     answer: v.object({
-      refusal: about(v.nullable(v.string()), "Why this host accepts no pods, and what to do. Null if it accepts pods."),
+      refusal: about(
+        v.nullable(v.string()),
+        "Why this host is not accepting pods, and how to fix it. Null if it is accepting pods.",
+      ),
       session: about(
         v.string(),
-        "Changes when the router restarts or the role begins again. The agent must then send all its objects again.",
+        "Changes when the router restarts or the node role is reactivated. The agent must then resend all its objects.",
       ),
     }),
   },
   "PUT /v1/cluster/intruders": {
-    summary: "Tell all hosts which members joined with the token of this node's cluster although no Node named them",
+    summary: "Notify all hosts of members that joined with this cluster's token but have no matching Node",
     request: v.object({
       keys: listOf(publicKey, intrudersMax),
     }),

@@ -32,29 +32,32 @@ export const AttachRequest = v.object({
   allowedAddresses: v.optional(
     about(
       requestListOf(word),
-      "Further source addresses that the container may use: `10.2.9.1`, `10.2.9.0/24`, `fd00::/64` or a MAC address. Absent: no change.",
+      "Additional source addresses that the container may use: `10.2.9.1`, `10.2.9.0/24`, `fd00::/64` or a MAC address. If absent, the list is unchanged.",
     ),
   ),
   services: v.optional(
-    about(requestListOf(word), "The services of which the container is a replica, such as `web`. Absent: no change."),
+    about(
+      requestListOf(word),
+      "The services of which the container is a replica, such as `web`. If absent, the list is unchanged.",
+    ),
   ),
   routes: v.optional(
     about(
       requestListOf(word),
-      "Networks that the container reaches by announced routes: `192.168.5.0/24` or `default`. Absent: no change.",
+      "Networks that the container reaches through announced routes: `192.168.5.0/24` or `default`. If absent, the list is unchanged.",
     ),
   ),
-  namespace: v.optional(about(word, "The namespace for policies. If absent, it stays as it is, initially `default`.")),
+  namespace: v.optional(about(word, "The namespace for policies, initially `default`. If absent, it is unchanged.")),
   labels: v.optional(
     about(
       labels,
-      "Labels for policies, in addition to those in Docker or podman. Policies ignore a container of another runtime if it has no labels. If absent, the labels do not change. Weave's own labels, such as `weave.egress`, are rejected.",
+      "Labels for policies, in addition to those in Docker or podman. Policies ignore unlabelled containers from other runtimes. If absent, the labels do not change. Weave's own labels, such as `weave.egress`, are rejected.",
     ),
   ),
   names: v.optional(
     about(
       requestListOf(word),
-      "DNS names. If absent, the container's name in its runtime is used. If empty, it gets none.",
+      "DNS names. If absent, the container's name in its runtime is used. If empty, the container has no DNS names.",
     ),
   ),
 });
@@ -66,11 +69,14 @@ export const ContainerView = v.object({
   name: v.optional(about(v.string(), "The container's name in Docker or podman.")),
   interface: v.string(),
   network: v.optional(about(v.string(), "The name of the container's network. Absent for the default network.")),
-  hostInterface: about(v.nullable(v.string()), "The host's end of the interface. Null if the interface is gone."),
-  closed: v.optional(about(v.boolean(), "No packet passes until the container's labels are known.")),
+  hostInterface: about(
+    v.nullable(v.string()),
+    "The host's end of the interface. Null if the interface no longer exists.",
+  ),
+  closed: v.optional(about(v.boolean(), "All traffic is blocked until the container's labels are known.")),
   allowlists: v.optional(about(v.array(AllowlistOwner), "The egress allowlists that restrict the container.")),
   mac: v.nullable(v.string()),
-  addresses: about(v.array(v.string()), "With the prefix length: `10.32.0.1/13`."),
+  addresses: about(v.array(v.string()), "Addresses with a prefix length, such as `10.32.0.1/13`."),
   ipv6: v.array(v.string()),
 });
 
@@ -87,14 +93,17 @@ export type DetachedView = Json<typeof DetachedView>;
 export const DetachedView = v.object({
   id: v.string(),
   interface: v.string(),
-  released: about(v.array(v.string()), "The addresses that are free now."),
+  released: about(v.array(v.string()), "The addresses that were released."),
 });
 
 export const HideRequest = v.object({ addresses: v.optional(addresses, []), network });
 export const ExposeRequest = v.object({
   ...HideRequest.entries,
   name: v.optional(
-    about(word, "The DNS name of the addresses. If absent, they keep their name, or else get the host's name."),
+    about(
+      word,
+      "The DNS name of the addresses. If absent, they keep their current name, which defaults to the host's name.",
+    ),
   ),
   from: v.optional(
     about(
@@ -117,7 +126,10 @@ export const ExposureView = v.object({
 /** The request fields that name the owner of addresses, which is one interface of one container. */
 const owner = { container: word, interface: word };
 export const OwnerRequest = v.object(owner);
-export const ReleaseRequest = v.object({ ...owner, address: v.optional(about(ipv4, "Absent: all addresses.")) });
+export const ReleaseRequest = v.object({
+  ...owner,
+  address: v.optional(about(ipv4, "If absent, applies to all addresses.")),
+});
 
 export type AddressesView = Json<typeof AddressesView>;
 export const AddressesView = v.object({
@@ -130,13 +142,13 @@ const openNamespace = {
   namespace: v.optional(
     about(
       v.string(),
-      "A path below /proc at which the plugin holds the container's network namespace open. A router that cannot see the runtime's files uses it.",
+      "A path under /proc at which the plugin holds the container's network namespace open. The router uses it if it cannot access the runtime's files.",
     ),
   ),
   namespaceIdentity: v.optional(
     about(
       v.string(),
-      "The namespace's device and inode numbers. The router checks them, because the process id in the path may denote another process in its PID namespace.",
+      "The namespace's device and inode numbers. The router checks them, because the process id in the path may refer to a different process in its PID namespace.",
     ),
   ),
 };
@@ -156,10 +168,10 @@ export const CniRequest = v.object({
   delegated: v.optional(
     about(
       v.object({ command: v.string(), status: integer, output: v.string() }),
-      "The result of the plugin that the last answer (202) asked to run.",
+      "The result of running the plugin that the last (202) response requested.",
     ),
   ),
-  carried: v.optional(about(v.string(), "The value of the header `weave-carried` in the last answer.")),
+  carried: v.optional(about(v.string(), "The value of the `weave-carried` header in the last response.")),
 });
 
 const named = (key: string) => v.array(v.looseObject({ [key]: v.string() }));

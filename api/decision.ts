@@ -24,17 +24,17 @@ export const denialReasons = {
   confined: "an admin has confined a host to other networks or routes",
   no_route: "the sender or its host has no route to the destination",
   no_return_route: "the client's packets arrive, but the replies are lost. The server is not protected",
-  no_address: "the sender has no address of the destination's IP family",
+  no_address: "the sender has no address in the destination's IP family",
   no_receiver: "no container or host has the destination address",
 } as const;
 export type DenialReason = keyof typeof denialReasons;
 
 /** Why a verdict is unknown. */
 export const unknownReasons = {
-  host_facts: "it depends on facts that a host has not reported",
+  host_facts: "it depends on information that a host has not reported",
   enforcement: "a host should deny it, but is not known to enforce the rules",
-  cluster_policies: "it depends on a Kubernetes cluster whose policies or Services this host does not know",
-  lan_port: "one end may be a device behind a LAN port, which no record lists",
+  cluster_policies: "it depends on a Kubernetes cluster whose policies or Services are unknown to this host",
+  lan_port: "one end may be a device behind a LAN port, and such devices are not listed in any record",
 } as const;
 export type UnknownReason = keyof typeof unknownReasons;
 
@@ -62,25 +62,33 @@ export type SenderRequest = Parsed<typeof SenderRequest>;
 const SenderRequest = v.variant("kind", [
   v.object({
     kind: v.literal("container"),
-    address: about(ip, "Any address of the container on the mesh. Its routes choose the packet's source."),
+    address: about(
+      ip,
+      "Any mesh address of the container. The container's routes determine the packet's source address.",
+    ),
   }),
   v.object({
     kind: v.literal("address"),
-    address: about(ip, "The source address. The router finds out whether a container, a host or an outsider has it."),
+    address: about(
+      ip,
+      "The source address. The router determines whether it belongs to a container, a host or an external machine.",
+    ),
   }),
   v.object({ kind: v.literal("host"), host: about(word, "The host on which the program runs.") }),
   v.object({
     kind: v.literal("outside"),
     address: about(ip, "The address of a machine outside the mesh."),
     host: about(word, "The host at which its packets arrive."),
-    interface: v.optional(about(word, "The interface on which they arrive. Default: the one that leads back.")),
+    interface: v.optional(
+      about(word, "The interface on which they arrive. Defaults to the interface of the return route."),
+    ),
   }),
 ]);
 
 const ends = {
   from: SenderRequest,
   to: about(ip, "The address that the client connects to, before any translation."),
-  source: v.optional(about(ip, "The source address that the sender chooses, which may be forged.")),
+  source: v.optional(about(ip, "The source address that the sender chooses, which may be spoofed.")),
 };
 
 const ConnectionRequest = v.object({
@@ -101,7 +109,7 @@ export type HopView = Json<typeof HopView>;
 const HopView = v.object({
   host,
   entry: SideView,
-  exit: about(v.nullable(SideView), "Null if the packet was stopped before it had a route."),
+  exit: about(v.nullable(SideView), "Null if the packet was stopped before it was routed."),
   source: about(v.string(), "The source address with which the packet entered this host."),
   destination: about(v.string(), "The destination address after this host's translation."),
   port: v.nullable(integer),
@@ -112,14 +120,17 @@ const PolicyFindingView = v.object({
   direction: v.picklist(["egress", "ingress"]),
   pod: about(v.string(), "The container or pod that the policies select, as `namespace/name`."),
   allowed: v.boolean(),
-  policies: about(v.array(v.string()), "The policy of the deciding rule, or else those that isolate the pod."),
+  policies: about(
+    v.array(v.string()),
+    "The policy that contains the deciding rule or, if there is none, the policies that isolate the pod.",
+  ),
   rule: about(v.nullable(v.string()), "The deciding rule, as `namespace/name egress 1`. Null if no rule matches."),
-  sentence: about(v.string(), "The policies and rules that apply at this end, in their order."),
+  sentence: about(v.string(), "The policies and rules that apply at this end, in evaluation order."),
 });
 
 const DenialView = v.object({
   reason: codesOf(denialReasons),
-  host: about(host, "The host that stops the packet."),
+  host: about(host, "The host that blocks the packet."),
   sentence: v.string(),
   remedy: about(v.nullable(v.string()), "How to allow the connection."),
 });
@@ -132,11 +143,14 @@ const path = {
   ),
   client: about(v.string(), "The source address after NAT, as far as the packet got."),
   translatedBy: about(v.array(v.picklist(translators)), "The features that rewrote the destination, in order."),
-  hops: about(v.array(HopView), "The hosts that the packet passes. docker-proxy adds a second hop on its host."),
+  hops: about(
+    v.array(HopView),
+    "The hosts that the packet passes through. docker-proxy adds a second hop on its host.",
+  ),
   policies: about(v.array(PolicyFindingView), "The verdict at each end that a policy selects."),
   notes: about(
     v.array(DenialView),
-    "Why the packet probably misses the server that the user means, although nothing drops it. An example is a route that the sender does not use.",
+    "Why the packet probably does not reach the intended server even though nothing drops it, for example because the sender does not use a route.",
   ),
 };
 
@@ -147,7 +161,7 @@ const OutcomeView = v.variant("verdict", [
   v.object({
     verdict: v.literal("unknown"),
     reason: codesOf(unknownReasons),
-    host: about(host, "The host that the missing fact is about."),
+    host: about(host, "The host that the missing information concerns."),
     sentence: v.string(),
     remedy: v.nullable(v.string()),
     expected: v.optional(about(DenialView, "For `enforcement`: the denial that the host should enforce.")),
@@ -179,17 +193,20 @@ const errors = ["PEER_UNKNOWN", "PEER_AMBIGUOUS", "CONTAINER_UNKNOWN"] as const;
 /** The API's operations for decisions. `routes.ts` includes them in its table. */
 export const decisionRoutes = {
   "POST /v1/decisions": {
-    summary: "Decide whether new connections may pass. Asks the other hosts for their facts, and sends no probe",
+    summary: "Determine whether new connections would be allowed. Queries the other hosts, but sends no probes",
     request: v.object({ connections: listOf(ConnectionRequest, connectionsMax) }),
     bodyBytesMax: 8 * 1024 * 1024,
-    answer: v.object({ decisions: about(v.array(DecisionView), "One for each connection, in the same order.") }),
+    answer: v.object({ decisions: about(v.array(DecisionView), "One result for each connection, in the same order.") }),
     errors,
   },
   "POST /v1/decisions/ports": {
-    summary: "Decide on all protocols and ports between two ends",
+    summary: "Evaluate all protocols and ports between two endpoints",
     request: v.object(ends),
     answer: v.object({
-      ranges: about(v.array(PortRangeView), "They cover all ports. Each has the decision for its first port."),
+      ranges: about(
+        v.array(PortRangeView),
+        "The ranges cover all ports. Each includes the decision for its first port.",
+      ),
     }),
     errors,
   },

@@ -5,7 +5,7 @@ import { PathView } from "./status.ts";
 
 const host = { id: v.string(), name: v.string() };
 
-export const TraceRequest = v.object({ to: about(word, "A host by name, id, or the beginning of its key.") });
+export const TraceRequest = v.object({ to: about(word, "A host name, id or key prefix.") });
 
 export type TraceView = Json<typeof TraceView>;
 export const TraceView = v.object({
@@ -16,17 +16,17 @@ export const TraceView = v.object({
     "`local` means that the target is this host. `PathView` explains the other values.",
   ),
   via: about(v.nullable(v.string()), "The relay."),
-  sentence: about(v.string(), "The answer in a sentence."),
+  sentence: about(v.string(), "A one-sentence summary."),
   candidates: about(
     v.array(PathView),
-    "All paths between this host and the other: the fast one, the direct ones, and those through relays.",
+    "All paths between this host and the other host: the fast path, direct paths and relayed paths.",
   ),
   rttMicros: v.nullable(v.number()),
   notes: about(v.array(v.string()), "If there is no path, the reasons why the control connections fail."),
 });
 
 export const ExplainRequest = v.object({
-  about: about(word, "An address of the mesh, or a host by name, id, or the beginning of its key."),
+  about: about(word, "A mesh address, or a host name, id or key prefix."),
 });
 
 export type ClaimView = Json<typeof ClaimView>;
@@ -35,7 +35,7 @@ const ClaimView = v.object({
   ...host,
   self: v.boolean(),
   range: about(v.string(), "Such as `10.32.0.0-10.35.255.255`."),
-  origin: about(v.string(), "How the host got the range, as a sentence."),
+  origin: about(v.string(), "A sentence that explains how the host acquired the range."),
 });
 
 const AddressExplainView = v.object({
@@ -44,7 +44,7 @@ const AddressExplainView = v.object({
   state: v.picklist(["here", "elsewhere", "withheld", "quarantined", "free"]),
   container: about(
     v.nullable(v.object({ id: v.string(), interface: v.string() })),
-    "The container of this host that has the address.",
+    "The container on this host that has the address.",
   ),
   reportedUsedBy: about(v.array(v.object(host)), "Hosts that report a container with the address."),
   claims: about(v.array(ClaimView), "The hosts that claim to own the address. If several do, no host allocates it."),
@@ -60,8 +60,8 @@ const PeerExplainView = v.object({
 export type ExplainView = Json<typeof ExplainView>;
 /** The answer of `GET /v1/ipam/explain`. It explains either an address or a peer, and the other field is null. */
 export const ExplainView = v.object({
-  sentence: about(v.string(), "The answer in a sentence."),
-  todo: about(v.array(v.string()), "What an operator should do, a sentence each."),
+  sentence: about(v.string(), "A one-sentence summary."),
+  todo: about(v.array(v.string()), "Suggested actions for an operator, one sentence each."),
   address: v.nullable(AddressExplainView),
   peer: v.nullable(PeerExplainView),
 });

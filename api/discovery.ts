@@ -8,15 +8,15 @@ const ApprovedHostView = v.object({
   key: v.string(),
   state: about(
     v.picklist(["reachable", "unreachable", "confined", "removed", "replaced"]),
-    "`confined`: the host may not use the network. `removed`: it has left the mesh. `replaced`: it has left, and a host with another key has its name.",
+    "`confined`: the host may not use the network. `removed`: it has left the mesh. `replaced`: it has left, and a host with a different key now has its name.",
   ),
 });
 
 export type DiscoveryView = Json<typeof DiscoveryView>;
 const DiscoveryView = v.object({
   network: v.string(),
-  exists: about(v.boolean(), "False while the mesh has no such network."),
-  directory: about(v.string(), "The directory that holds the socket `docker.sock`."),
+  exists: about(v.boolean(), "False if the network does not exist yet."),
+  directory: about(v.string(), "The directory that contains the `docker.sock` socket."),
   listed: about(integer, "The number of listed containers."),
   approved: about(v.array(ApprovedHostView), "The other hosts whose containers are listed."),
 });
@@ -39,11 +39,11 @@ const DiscoveredContainerView = v.object({
       "unreachable",
       "over-limit",
     ]),
-    "`listed`, or why the container is not.",
+    "`listed`, or the reason why the container is not listed.",
   ),
   reason: about(
     v.nullable(v.string()),
-    "Why the container is not listed and what to do, or why it may get no requests.",
+    "Why the container is not listed and what to do, or why it may not receive requests.",
   ),
 });
 
@@ -57,7 +57,7 @@ export const discoveryRoutes = {
     answer: v.array(DiscoveryView),
   },
   "GET /v1/discovery/{network}": {
-    summary: "List a served network's containers, and say why any of them is left out",
+    summary: "List a served network's containers, with the reason for any that are omitted",
     request: v.object({ network }),
     answer: v.object({ ...DiscoveryView.entries, containers: v.array(DiscoveredContainerView), warnings }),
     errors: ["DISCOVERY_UNKNOWN"],
@@ -74,7 +74,7 @@ export const discoveryRoutes = {
     answer: ChangeView,
   },
   "PUT /v1/discovery/{network}/hosts/{host}": {
-    summary: "List another host's containers too. The approval is bound to the host's key",
+    summary: "Include another host's containers. The approval is bound to the host's key",
     request: HostRequest,
     answer: withChanged(v.object({ ...ApprovedHostView.entries, warnings })),
     errors: ["DISCOVERY_UNKNOWN", "DISCOVERY_REFUSED", "PEER_UNKNOWN", "PEER_AMBIGUOUS"],

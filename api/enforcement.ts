@@ -12,7 +12,7 @@ export const HostEnforcementView = v.object({
   name: v.string(),
   state: about(
     v.picklist(enforcementStates),
-    "`enforced`: the host has confirmed that the restrictions are on its disk and in its kernel. `pending`: it is reachable, and has not confirmed that. `failed`: it has tried, and keeps retrying. `offline`: it is not reachable, and gets the restrictions when it returns.",
+    "`enforced`: the host has confirmed that the restrictions are on its disk and in its kernel. `pending`: it is reachable, but has not confirmed yet. `failed`: it could not apply them and is retrying. `offline`: it is unreachable and will receive the restrictions when it reconnects.",
   ),
   cause: about(
     v.nullable(
@@ -20,7 +20,10 @@ export const HostEnforcementView = v.object({
     ),
     "A code for `reason`. Null if the host enforces the restrictions.",
   ),
-  reason: about(v.nullable(v.string()), "Why the host does not count, as a clause that follows its name."),
+  reason: about(
+    v.nullable(v.string()),
+    "Why the host is not known to enforce the restrictions, as a clause that follows its name.",
+  ),
   remedy: about(v.nullable(v.string()), "What to do, as a sentence."),
 });
 
@@ -28,7 +31,7 @@ export type EnforcementView = Json<typeof EnforcementView>;
 export const EnforcementView = v.object({
   kinds: about(v.array(v.picklist(restrictionKinds)), "The kinds of restriction that the report covers."),
   enforced: about(v.boolean(), "True if every listed host that is not offline enforces them."),
-  hosts: about(v.array(HostEnforcementView), "The hosts that must enforce them, by name. Empty if `kinds` is."),
+  hosts: about(v.array(HostEnforcementView), "The hosts that must enforce them, by name. Empty if `kinds` is empty."),
 });
 
 export const enforcementRoutes = {
@@ -39,20 +42,20 @@ export const enforcementRoutes = {
       except: v.optional(
         about(
           requestListOf(word),
-          "Hosts to leave out, such as one that is being confined. They still count for `policies`.",
+          "Hosts to exclude, such as one that is being confined. They still count for `policies`.",
         ),
         [],
       ),
       timeoutMs: v.optional(
         about(
           v.pipe(integer, v.minValue(0), v.maxValue(barrierMsMax)),
-          "Ask every reachable host now, and repeat the question to pending hosts for this long. Without it, the report has the last answers, and nothing is sent.",
+          "Query every reachable host now, and keep polling pending hosts for this long. If absent, the report uses the most recent responses and no hosts are queried.",
         ),
       ),
       isComplete: v.optional(
         about(
           v.boolean(),
-          "The caller has finished its change, so hosts may end the connections that it denies without waiting for more.",
+          "The caller has finished its change, so hosts may close the connections that it denies without waiting for additional changes.",
         ),
         false,
       ),

@@ -42,7 +42,7 @@ const problem = {
     title: { type: "string" },
     status: { type: "integer" },
     detail: { type: "string", description: "What failed, and what to do." },
-    code: { type: "string", description: "Stable. `error.ts` has the meanings." },
+    code: { type: "string", description: "A stable error code. See `error.ts` for the meanings." },
     facts: { type: "object" },
   },
 };
@@ -118,7 +118,7 @@ export function openApi(): string {
         version: "1",
         summary: "The API of a host's router, on its unix socket /run/weave/weave.sock.",
         description:
-          "This API is experimental: a later version may change it. JSON over HTTP. Errors are RFC 9457 problem details with a stable `code`. A user who can open the socket (root, and the group weave) can enter any network namespace of the host.",
+          "This API is experimental: a later version may change it. JSON over HTTP. Errors are RFC 9457 problem details with a stable `code`. Any user who can open the socket (root and members of the weave group) can enter any network namespace on the host.",
       },
       servers: [{ url: "http://weave/" }],
       paths,

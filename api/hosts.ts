@@ -9,7 +9,7 @@ export const HostView = v.object({
   ...ListedHostView.entries,
   path: about(
     v.picklist(["self", "direct", "relayed", "tcp", "idle", "unreachable", "down"]),
-    "tcp: the slow fallback, because UDP is blocked; idle: no path is open yet; unreachable: its router runs, but no packets arrive; down: nothing answers.",
+    "tcp: the slow fallback, because UDP is blocked; idle: no path is open yet; unreachable: its router is running, but no packets arrive; down: the host is not responding.",
   ),
   via: about(v.nullable(v.string()), "The relay."),
   encrypted: about(v.nullable(v.boolean()), "Whether the path is encrypted. Null if there is no path."),
@@ -17,28 +17,31 @@ export const HostView = v.object({
   endpoint: PathView.entries.endpoint,
   interface: PathView.entries.interface,
   loss: PathView.entries.loss,
-  connected: about(v.boolean(), "This router reaches the host's router, directly or through others."),
+  connected: about(v.boolean(), "Whether this router can reach the host's router, directly or through other hosts."),
   address: about(
     v.nullable(v.string()),
-    "The host's address on the default network. Null if the host has none, or has not answered.",
+    "The host's address on the default network. Null if the host has none, or has not responded.",
   ),
-  exposed: about(v.nullable(v.boolean()), "Whether `address` accepts connections. Null if the host has not answered."),
-  ready: about(v.nullable(v.boolean()), "Whether the host's router is ready. Null if the host has not answered."),
-  version: about(v.nullable(v.string()), "The version of the host's router. Null if the host has not answered."),
+  exposed: about(v.nullable(v.boolean()), "Whether `address` accepts connections. Null if the host has not responded."),
+  ready: about(v.nullable(v.boolean()), "Whether the host's router is ready. Null if the host has not responded."),
+  version: about(v.nullable(v.string()), "The version of the host's router. Null if the host has not responded."),
   containers: integer,
   dependents: about(
     v.object({ count: integer, pairs: about(v.array(v.array(v.string())), "The host ids of the first 16 pairs.") }),
-    "The pairs of other hosts that can no longer reach each other if this host fails. They are reported for at most 8 hosts.",
+    "The pairs of other hosts that could no longer reach each other if this host failed. They are reported for at most 8 hosts.",
   ),
 });
 
 export type HostContainersView = Json<typeof HostContainersView>;
 export const HostContainersView = v.object({
   ...ListedHostView.entries,
-  containers: about(v.array(MapContainerView), "The host's containers. If the host is down, those it published last."),
+  containers: about(
+    v.array(MapContainerView),
+    "The host's containers. If the host is down, the ones that it last published.",
+  ),
   published: about(
     v.array(MapPortView),
-    "The host's ports that lead to containers of any host. Empty if it did not answer.",
+    "The host's ports that forward to containers on any host. Empty if it did not respond.",
   ),
 });
 

@@ -6,9 +6,9 @@ import { defaultInvitation, neverExpires, usesMax } from "./defaults.ts";
 import { allowOutdated } from "./feature-level.ts";
 import { about, integer, type Json, requestListOf, word } from "./schema.ts";
 
-const time = about(integer, "Seconds since 1970.");
-const expiry = about(integer, `Seconds since 1970; ${neverExpires}: never.`);
-const peer = about(word, "A name, id or key of a host.");
+const time = about(integer, "Unix time in seconds.");
+const expiry = about(integer, `Unix time in seconds, or ${neverExpires} for never.`);
+const peer = about(word, "A host name, id or key.");
 
 const networks = () =>
   v.nullable(
@@ -18,14 +18,14 @@ const networks = () =>
 export type NetworksView = Json<ReturnType<typeof networks>>;
 
 const terms = {
-  networks: about(networks(), "The only networks that an admin lets a host use. Null: all."),
+  networks: about(networks(), "The networks that an admin has confined the host to. Null if it may use all networks."),
   ephemeralSeconds: about(
     v.nullable(integer),
-    "A host is ejected after it has been gone for this many seconds. Null if it is never ejected automatically.",
+    "The host is removed after it has been offline for this many seconds. Null if it is never removed automatically.",
   ),
   cluster: about(
     v.nullable(v.string()),
-    "The Kubernetes cluster that runs a host as a dedicated node, and may eject it. Null: none.",
+    "The Kubernetes cluster that runs the host as a dedicated node and may remove it. Null if there is none.",
   ),
 };
 
@@ -38,7 +38,7 @@ const MemberView = v.object({
   id: v.string(),
   name: v.string(),
   state: v.picklist(["admin", "member", "removed"]),
-  by: about(v.nullable(v.string()), "The admin that admitted or ejected the host."),
+  by: about(v.nullable(v.string()), "The admin that admitted or removed the host."),
   at: time,
   reachable: v.boolean(),
   invitation: about(v.nullable(v.string()), "The id of the invitation with which the host joined."),
@@ -47,7 +47,7 @@ const MemberView = v.object({
     networks(),
     "The networks for which the host joined, and those that its root user has accepted since. The host uses no others, whatever `networks` grants. Null if it has no limit.",
   ),
-  nodeRole: about(nodeRole(), "The host's latest request to be a node of a cluster too. Null: it has made none."),
+  nodeRole: about(nodeRole(), "The host's latest request to also become a cluster node. Null if it has made none."),
   featureLevel: about(
     integer,
     "The feature level that the host has announced. It cannot enforce policies or terms that need a higher level.",
@@ -68,16 +68,16 @@ export type InvitationView = Json<typeof InvitationView>;
 export const MembersView = v.object({
   admission: about(
     v.picklist(["invitation", "password", "open"]),
-    "Who may join: hosts that an admin admits, hosts with the password, or all that reach a member.",
+    "Who may join: hosts that an admin admits, hosts with the password, or any machine that can reach a member.",
   ),
   fingerprint: about(
     v.nullable(v.string()),
-    "The public half of the recovery key. With it a stranger learns the names of hosts.",
+    "The public half of the recovery key. Anyone who has it can discover host names.",
   ),
   admin: about(v.boolean(), "Whether this host is an admin."),
   adminHeardMs: about(
     v.nullable(integer),
-    "Time since an admin was last reachable. Admissions and ejections since then may be unknown here.",
+    "Time since an admin was last reachable. Admissions and removals since then may be unknown here.",
   ),
   members: v.array(MemberView),
   invitations: v.array(InvitationView),
@@ -100,14 +100,14 @@ export const InviteRequest = v.object({
   ephemeralSeconds: v.optional(
     about(
       wholeNumber(60, yearSeconds),
-      "An invited host is ejected after it has been gone for this many seconds. If absent, it stays a member.",
+      "An invited host is removed after it has been offline for this many seconds. If absent, it remains a member.",
     ),
   ),
   cluster: v.optional(about(word, "The invited hosts are the nodes of the Kubernetes cluster with this name.")),
   replace: v.optional(
     about(
       v.boolean(),
-      "Cancel the current invitation of `cluster`. Its terms, uses and expiry become the defaults of the new invitation.",
+      "Replace the current invitation for `cluster`. Its terms, uses and expiry become the defaults for the new invitation.",
     ),
     false,
   ),
@@ -126,15 +126,18 @@ export const InviteRequest = v.object({
     [],
   ),
   connect: v.optional(
-    about(word, "The new host's address, with or without `:PORT`. This host dials it, as after `POST /v1/connect`."),
+    about(word, "The new host's address, with or without `:PORT`. This host dials it, as with `POST /v1/connect`."),
   ),
 });
 
 export const InvitedView = v.object({
   token: about(v.string(), "For `weave join TOKEN`."),
   addresses: about(v.array(v.string()), "The addresses in the token."),
-  omitted: about(v.array(v.string()), "Further addresses of this host, for which the token has no room."),
-  privateOnly: about(v.boolean(), "The router chose the addresses, and hosts on the internet probably reach none."),
+  omitted: about(v.array(v.string()), "Additional addresses of this host that do not fit in the token."),
+  privateOnly: about(
+    v.boolean(),
+    "True if the router chose the addresses and they are probably all unreachable from the internet.",
+  ),
   vpns: about(
     v.array(v.string()),
     "The interfaces of VPNs and other tunnels on which the router chose an address, such as `tailscale0`.",
@@ -149,14 +152,14 @@ export const EjectRequest = v.object({
   releaseSeconds: v.optional(
     about(
       wholeNumber(0, yearSeconds),
-      "Seconds until other hosts may use the ejected host's addresses. Before that you can undo the ejection.",
+      "Seconds until other hosts may use the removed host's addresses. Until then, you can readmit the host.",
     ),
     86_400,
   ),
   keepToken: v.optional(
     about(
       v.boolean(),
-      "Keep the host's invitation valid, if it is for several hosts. The token then admits another host in its place.",
+      "Keep the host's invitation valid, if it is for multiple hosts. The token can then admit another host in its place.",
     ),
     false,
   ),
@@ -168,14 +171,17 @@ export const RenameRequest = v.object({ peer, name: about(word, "1 to 63 letters
 
 export const ConfineRequest = v.object({
   peer,
-  networks: about(v.nullable(requestListOf(word)), "The only networks that the host may use from now on. Null: all."),
+  networks: about(
+    v.nullable(requestListOf(word)),
+    "The only networks that the host may use from now on. Null allows all networks.",
+  ),
   allowOutdated,
 });
 
 export const AcceptRequest = v.object({
   networks: about(
     v.nullable(requestListOf(word)),
-    "Further networks that this host uses if an admin grants them. Null: all.",
+    "Additional networks that this host will use if an admin grants them. Null accepts all networks.",
   ),
 });
 
@@ -183,11 +189,11 @@ export const RecoverRequest = v.object({
   phrase: v.optional(
     about(
       word,
-      "The 12 words of the recovery phrase, or the Secret of the cluster that founded the mesh. A host with the password needs none.",
+      "The 12 words of the recovery phrase, or the Secret of the cluster that bootstrapped the mesh. Not required on a host that has the mesh password.",
     ),
   ),
   dismiss: v.optional(
-    about(requestListOf(peer), "Admins to dismiss. Their admissions, ejections and policies stay."),
+    about(requestListOf(peer), "Admins to demote. Their admissions, removals and policies remain in effect."),
     [],
   ),
 });
@@ -212,12 +218,12 @@ export const NodeRequest = v.object({ ...node, cluster: word });
 export const VouchRequest = v.object({
   ...node,
   token: about(word, "From `weave invite --cluster NAME`."),
-  ejects: v.optional(about(v.boolean(), "Ask for the node's ejection, and not for its admission."), false),
+  ejects: v.optional(about(v.boolean(), "Request that the node be removed instead of admitted."), false),
 });
 
 export const ConfinementGap = v.object({
   feature: about(v.string(), "The setting that weakens confinement, with its host."),
-  hosts: about(v.array(v.string()), "The confined hosts and invitations that it concerns."),
+  hosts: about(v.array(v.string()), "The confined hosts and invitations that it affects."),
   effect: about(v.string(), "What such a host can do, and how to prevent that."),
 });
 export type ConfinementGap = Json<typeof ConfinementGap>;

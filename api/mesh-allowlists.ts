@@ -3,14 +3,17 @@ import * as v from "valibot";
 import { about, type Json, requestListOf, withChanged, word } from "./schema.ts";
 
 const network = about(word, "The name of a separate network.");
-const entries = about(requestListOf(word), "Entries as in the label `weave.egress`, such as `*.example.org:443`.");
+const entries = about(
+  requestListOf(word),
+  "Entries in the format of the `weave.egress` label, such as `*.example.org:443`.",
+);
 
 export type MeshListChangeView = Json<typeof MeshListChangeView>;
 const MeshListChangeView = withChanged(
   v.object({
     network: v.string(),
-    before: about(v.nullable(v.array(v.string())), "The entries that were allowed. Null: there was no list."),
-    after: about(v.nullable(v.array(v.string())), "The entries that are allowed now. Null: there is no list."),
+    before: about(v.nullable(v.array(v.string())), "The previously allowed entries. Null if there was no allowlist."),
+    after: about(v.nullable(v.array(v.string())), "The currently allowed entries. Null if there is no allowlist."),
     warnings: about(v.array(v.string()), "Removed entries that a wider entry still allows."),
   }),
 );
@@ -25,7 +28,8 @@ export const meshAllowlistRoutes = {
     errors,
   },
   "PATCH /v1/allowlists/mesh/{network}": {
-    summary: "Add and remove entries of a network's mesh-wide allowlist. Adding creates the list",
+    summary:
+      "Add and remove entries of a network's mesh-wide allowlist. Adding an entry creates the allowlist if necessary",
     request: v.object({ network, add: v.optional(entries, []), remove: v.optional(entries, []) }),
     answer: MeshListChangeView,
     errors: [...errors, "NETWORK_UNKNOWN", "ALLOWLIST_UNKNOWN", "HOSTS_OUTDATED"],

@@ -24,7 +24,7 @@ export const HostSettings = v.object({
       network: word,
       ports: about(word, "Such as `8080:80/tcp`."),
       masquerade: v.boolean(),
-      host: about(v.nullable(key), "The key of the container's host. Null: the port may move."),
+      host: about(v.nullable(key), "The key of the container's host. Null if the port may move."),
     }),
   ),
   discovery: requestListOf(
@@ -70,11 +70,11 @@ const SettingsView = v.object({
       v.object({
         network: v.string(),
         entries: about(v.array(v.string()), "The entries that are allowed, in their canonical form."),
-        problem: about(v.nullable(v.string()), "Why the list allows less than an admin wrote."),
+        problem: about(v.nullable(v.string()), "Why the allowlist is more restrictive than what the admin specified."),
         by,
       }),
     ),
-    "The networks' mesh-wide allowlists. A list outlasts its network. Empty unless this host is an admin.",
+    "The networks' mesh-wide allowlists. An allowlist persists after its network is removed. Empty unless this host is an admin.",
   ),
   policies: about(
     v.array(
@@ -97,21 +97,24 @@ const SettingsView = v.object({
 /** The API's operations for the settings of a mesh file. `routes.ts` includes them in its table. */
 export const settingsRoutes = {
   "GET /v1/settings": {
-    summary: "Get the settings that a mesh file describes, as this host has them. Waits until the mesh has a ring",
+    summary: "Get the settings that a mesh file describes, as seen by this host. Waits until the mesh has a ring",
     answer: SettingsView,
   },
   "GET /v1/settings/hosts": {
-    summary: "Ask other members for their own settings. Waits 9 s for a host that does not answer",
+    summary: "Ask other members for their own settings. Waits up to 9 s for each host to respond",
     answer: v.array(
       v.object({
         key: v.string(),
-        settings: about(v.nullable(HostSettings), "The settings that the host reports. Null without a valid answer."),
+        settings: about(
+          v.nullable(HostSettings),
+          "The settings that the host reports. Null if there was no valid response.",
+        ),
       }),
     ),
     errors: ["NOT_AN_ADMIN"],
   },
   "PUT /v1/settings/trusted": {
-    summary: "Confirm that a member is the host to which policies and mesh files refer by its current name",
+    summary: "Confirm that a member is the host that policies and mesh files mean by its current name",
     request: v.object({ key, name: word }),
     answer: ChangeView,
     errors: ["NOT_AN_ADMIN", "PEER_UNKNOWN"],

@@ -12,7 +12,7 @@ const texts = v.array(v.string());
 
 export type EventView = Json<typeof EventView>;
 export const EventView = v.object({
-  time: about(integer, "Milliseconds since 1970."),
+  time: about(integer, "Unix time in milliseconds."),
   level: v.picklist(["debug", "info", "warn", "error"]),
   name: about(v.string(), "The event's name as in the log, such as `connection-up`."),
   facts: v.record(v.string(), v.union([v.string(), v.number(), v.boolean()])),
@@ -27,7 +27,7 @@ export const MapContainerView = v.object({
   names: about(texts, "The container's names in the mesh's DNS."),
   health: about(
     v.picklist(["ok", "unhealthy", "cut-off", "address-lost", "unknown"]),
-    "unhealthy: its health check fails or has not passed yet; cut-off: its host drops its packets; address-lost: another host owns one of its addresses; unknown: its host is down.",
+    "unhealthy: its health check is failing or has not passed yet; cut-off: its host is dropping its packets; address-lost: another host owns one of its addresses; unknown: its host is down.",
   ),
   bytesIn: about(
     v.nullable(integer),
@@ -51,7 +51,7 @@ export type ProtectionView = Json<typeof ProtectionView>;
 const ProtectionView = v.object({
   state: about(
     v.picklist(["protected", "partial", "unprotected", "unknown"]),
-    "How policies restrict incoming connections. unprotected: every container on its networks may connect to every TCP and UDP port; partial: an unrelated container may connect to every port of a protocol, or the container is also on `ownNetworks`; unknown: its host is down or not ready, or this host lacks its labels or its cluster's policies.",
+    "How policies restrict incoming connections. unprotected: every container on its networks may connect to every TCP and UDP port; partial: an unrelated container may connect to every port of a protocol, or the container is also on `ownNetworks`; unknown: its host is down or not ready, or this host does not have its labels or its cluster's policies.",
   ),
   ingress: about(texts, "The policies that select the container for incoming connections, as in `weave policy ls`."),
   egress: about(texts, "The policies that select the container for outgoing connections."),
@@ -75,7 +75,7 @@ export const ListedHostView = v.object({
   name: v.string(),
   downSince: about(
     v.nullable(integer),
-    "When this router found the listed host's router unreachable, in milliseconds since 1970. Null if it is reachable.",
+    "When this router found the listed host's router unreachable, as Unix time in milliseconds. Null if it is reachable.",
   ),
   ephemeral: v.boolean(),
   confined: about(v.boolean(), "Whether the host may use only some networks."),
@@ -88,7 +88,7 @@ export const MapPathView = v.object({
   via: about(v.nullable(v.string()), "The relay."),
   why: about(v.string(), "The reason for the path."),
   rttMicros: v.nullable(v.number()),
-  loss: about(v.nullable(v.number()), "The share of recent probes that were lost, 0 to 1. Null without probes."),
+  loss: about(v.nullable(v.number()), "The fraction of recent probes that were lost, 0 to 1. Null without probes."),
   endpoint: about(v.nullable(v.string()), "The address and UDP port of the peer, or of the relay."),
   interface: about(v.nullable(v.string()), "The reporting host's interface on the path."),
   encrypted: v.boolean(),
@@ -96,15 +96,21 @@ export const MapPathView = v.object({
 
 export type MapPortView = Json<typeof MapPortView>;
 export const MapPortView = v.object({
-  address: about(v.nullable(v.string()), "The host's address at which the port is open. Null: all of them."),
+  address: about(
+    v.nullable(v.string()),
+    "The host's address at which the port is open. Null if it is open on all addresses.",
+  ),
   hostPorts: about(v.string(), "Such as `443/tcp` or `27015-27020/udp`."),
   ports: about(v.string(), "The container's ports."),
   name: about(v.string(), "The container's name."),
   target: about(
     v.nullable(v.string()),
-    "The container's address in the mesh. Null: no container gets the connections.",
+    "The container's address in the mesh. Null if no container receives the connections.",
   ),
-  dead: about(v.boolean(), "`GET /v1/published` on that host names a problem. Docker's ports are not checked."),
+  dead: about(
+    v.boolean(),
+    "True if `GET /v1/published` on that host reports a problem. Docker's ports are not checked.",
+  ),
 });
 
 export type MapHostView = Json<typeof MapHostView>;
@@ -112,12 +118,12 @@ export const MapHostView = v.object({
   ...ListedHostView.entries,
   state: about(
     v.picklist(["self", "reachable", "stale", "away"]),
-    "stale: its router does not answer, its datapath does.",
+    "stale: its router is not responding, but its datapath is.",
   ),
   underlay: v.nullable(v.string()),
   describedMs: about(
     v.nullable(integer),
-    "Milliseconds since the host last described itself. Null if it never did; then `version` and the fields after `containers` are empty.",
+    "Milliseconds since the host last described itself. Null if it never has, in which case `version` and the fields after `containers` are empty.",
   ),
   version: v.nullable(v.string()),
   containers: about(v.array(MappedContainerView), "As the host last published them, even if it is unreachable now."),
@@ -126,7 +132,10 @@ export const MapHostView = v.object({
     "The host drops all packets of the containers with these addresses.",
   ),
   paths: v.array(MapPathView),
-  published: about(v.array(MapPortView), "Up to 64 ports of Docker's `-p` and of `weave publish`, the lowest first."),
+  published: about(
+    v.array(MapPortView),
+    "Up to 64 ports published with Docker's `-p` or with `weave publish`, in ascending order.",
+  ),
   warnings: texts,
   address: about(v.nullable(v.string()), "The host's own address on the default network."),
   exposed: about(v.boolean(), "Whether `address` accepts connections."),
@@ -143,11 +152,11 @@ export type FlowEndView = Json<typeof FlowEndView>;
 export const FlowEndView = v.object({
   type: about(
     v.picklist(["container", "host", "route", "name", "internet"]),
-    "container: also a pod; route: an address in a routed network or behind a LAN port, or another private address without a name; name: an outside address that the client got for a DNS name, or the name in a query; internet: a public address without a name, or all visitors of a published port.",
+    "container: a container or pod; route: an address in a routed network or behind a LAN port, or another private address without a name; name: an outside address that the client resolved for a DNS name, or the name in a query; internet: a public address without a name, or all external clients of a published port.",
   ),
   address: about(
     v.nullable(v.string()),
-    "The address of this end of the flow; the latest one, if it had several. Null for the visitors of a published port, and for the name in a query.",
+    "The address of this end of the flow; the latest one, if it had several. Null for external clients of a published port, and for the name in a query.",
   ),
   name: about(v.nullable(v.string()), "The name of the container or host when the flow began, or the DNS name."),
   host: about(v.nullable(v.string()), "The id of the host, or of the container's host."),
@@ -155,7 +164,7 @@ export const FlowEndView = v.object({
   services: v.optional(
     about(
       texts,
-      "For the end `to`: the services of which it is a replica. The client may have used a service address or the replica's own. Absent on the map.",
+      "For the `to` end: the services of which it is a replica. The client may have used a service address or the replica's own. Absent on the map.",
     ),
   ),
   networks: v.optional(
@@ -184,12 +193,12 @@ export const MissingEntryView = v.object({
   ...MissingEntry.entries,
   state: about(
     v.picklist(["missing", "added", "gone"]),
-    "missing: the list still lacks the entry; added: it has the entry now; gone: the list no longer exists.",
+    "missing: the allowlist still does not have the entry; added: it now has the entry; gone: the allowlist no longer exists.",
   ),
   command: v.optional(
     about(
       v.string(),
-      "While the entry is missing, the command that adds it. Run it on the client's host, or for a list of the mesh on an admin.",
+      "While the entry is missing, the command that adds it. Run it on the client's host, or on an admin host for a mesh-wide allowlist.",
     ),
   ),
 });
@@ -200,10 +209,10 @@ export const FlowView = v.object({
   to: FlowEndView,
   protocol: about(
     v.string(),
-    "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that an allowlist denied, or in the week's record also a name that was resolved.",
+    "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that an allowlist denied, or, in the weekly record, a name that was resolved.",
   ),
-  port: about(v.nullable(integer), "The destination port, at the end `to`."),
-  bytesOut: about(integer, "Bytes sent from the end `from` to the end `to`."),
+  port: about(v.nullable(integer), "The destination port, at the `to` end."),
+  bytesOut: about(integer, "Bytes sent from the `from` end to the `to` end."),
   bytesIn: integer,
   packetsOut: integer,
   packetsIn: integer,
@@ -211,7 +220,7 @@ export const FlowView = v.object({
   lastMs: v.number(),
   verdict: about(
     v.picklist(["allowed", "denied", "unknown"]),
-    "The verdict when the flow began. A flow that got an answer is `allowed`. `unknown`: it got none, and only another host can tell whether it passed.",
+    "The verdict when the flow began. A flow that received a reply is `allowed`. `unknown` means that it received no reply, and only another host can tell whether it was allowed.",
   ),
   reason: v.optional(anyReason),
   missing: v.optional(about(v.array(MissingEntryView), "An item for each allowlist that denied the flow.")),
@@ -219,7 +228,7 @@ export const FlowView = v.object({
   policies: about(v.array(v.string()), "The policies that allowed or denied it, as in `weave policy ls`."),
   answered: about(
     v.boolean(),
-    "The server accepted a TCP connection, or sent a packet of another protocol back. False: only attempts, as in a port scan, or datagrams in one direction.",
+    "Whether the server accepted a TCP connection or, for other protocols, sent a packet back. False if there were only attempts, as in a port scan, or only one-way datagrams.",
   ),
 });
 
@@ -227,9 +236,12 @@ export type FlowsRequest = Json<typeof FlowsRequest>;
 export const FlowsRequest = v.object({
   ends: about(
     v.optional(texts),
-    "Only flows with an end that matches one of these texts. An address, or the name of a container, host or service, matches only itself. Any other text matches as a part of a name or address.",
+    "Return only flows with an end that matches one of these strings. An address, or the name of a container, host or service, must match exactly. Any other string matches as a substring of a name or address.",
   ),
-  denied: about(v.optional(v.boolean()), "Only denied flows. Those of the last hour are then listed latest first."),
+  denied: about(
+    v.optional(v.boolean()),
+    "Return only denied flows. Flows from the last hour are then listed newest first.",
+  ),
   sinceMs: about(
     v.optional(v.pipe(integer, v.minValue(0))),
     "Only flows that were last seen within this many milliseconds. That time is only known to within a minute, so flows that are up to a minute older are included too.",
@@ -239,11 +251,11 @@ export const FlowsRequest = v.object({
 export type FlowsView = Json<typeof FlowsView>;
 export const FlowsView = v.object({
   flows: v.array(FlowView),
-  omitted: about(integer, "Flows with less traffic, for which the list has no room."),
+  omitted: about(integer, "Lower-traffic flows that did not fit in the list."),
   missed: about(integer, "Packets that were not counted, because there were too many flows."),
   countedMs: about(
     integer,
-    "For how many milliseconds the router has counted flows. A restart clears the list, which covers at most an hour.",
+    "How long the router has been counting flows, in milliseconds. A restart clears the list, which covers at most an hour.",
   ),
 });
 
@@ -256,13 +268,13 @@ export const FlowRecordView = v.object({
   name: v.string(),
   state: about(
     v.picklist(["answered", "silent", "off", "refused"]),
-    "silent: the host is down, or its answer did not arrive whole; off: it counts no flows; refused: only an admin may read another host's flows. In these cases the other fields are empty.",
+    "silent: the host is down, or its response was incomplete; off: flow counting is disabled; refused: only an admin may read another host's flows. In these cases the other fields are empty.",
   ),
   watchedMs: about(
     integer,
-    "The time that the record covers, at most a week. Times in which the router did not count are not part of it.",
+    "The period that the record covers, at most a week. Periods in which the router was not counting flows are excluded.",
   ),
-  incomplete: about(texts, "Why connections may be missing, a sentence for each reason. Empty if none is missing."),
+  incomplete: about(texts, "Why connections may be missing, one sentence per reason. Empty if none is missing."),
   flows: about(
     v.array(RecordedFlowView),
     "The distinct connections of the host's containers. A connection between two hosts is in the records of both.",
@@ -279,7 +291,7 @@ export const ProbesRequest = v.object({
       port: about(wholeNumber(0, 65_535), "Ignored for ICMP."),
       delivered: about(
         v.boolean("true or false"),
-        "The probe may leave this host, so the router tells the receiver's host.",
+        "The probe may leave this host, so the router notifies the receiver's host.",
       ),
     }),
   ),
@@ -310,11 +322,11 @@ export const MapRequest = v.object({
 
 export type MapView = Json<typeof MapView>;
 export const MapView = v.object({
-  self: about(v.string(), "The host that answers."),
-  time: about(integer, "Milliseconds since 1970."),
+  self: about(v.string(), "The host that handled the request."),
+  time: about(integer, "Unix time in milliseconds."),
   hosts: v.array(MapHostView),
   flows: about(
     v.array(MapFlowView),
-    "Flows of the last hour, up to 64 for each host: the refused flows and the busiest ones. Each pair of services gets one flow before any pair gets a second. A flow with the protocol `any` sums up the flows with an end outside the mesh for which there was no room. Other hosts report their flows only to an admin.",
+    "Flows from the last hour, up to 64 for each host: the denied flows and the busiest ones. Each pair of services gets one flow before any pair gets a second. A flow with the protocol `any` sums up the flows with an end outside the mesh that did not fit. Other hosts report their flows only to an admin.",
   ),
 });

@@ -24,6 +24,6 @@ export const MulticastView = v.object({
   ),
   unfiltered: about(
     v.array(v.object({ host: Host, network: about(v.nullable(v.string()), "Null: all networks.") })),
-    "Hosts that receive all groups: they have just started, or have too many groups.",
+    "Hosts that receive all groups, because they have just started or have too many groups.",
   ),
 });

@@ -15,7 +15,7 @@ export const namesRoutes = {
     errors: ["NAME_INVALID", "NAME_REFUSED", "CONTAINER_UNKNOWN"],
   },
   "POST /v1/names/lookup": {
-    summary: "Get the addresses that the mesh's DNS gives a container for a name",
+    summary: "Get the addresses that mesh DNS returns when a container resolves a name",
     request: v.object({
       name: word,
       from: v.optional(about(word, "An address of the container.")),
@@ -24,7 +24,7 @@ export const namesRoutes = {
     answer: v.object({ addresses: v.array(v.string()) }),
   },
   "DELETE /v1/names": {
-    summary: "Remove names that this host published: by container, name or address",
+    summary: "Remove names that this host published, by container, name or address",
     request: RemoveNamesRequest,
     answer: ChangeView,
   },
@@ -35,7 +35,7 @@ export const namesRoutes = {
     errors: ["NAME_INVALID", "NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS"],
   },
   "DELETE /v1/names/approvals": {
-    summary: "Withdraw the approval of a name",
+    summary: "Revoke a name's approval",
     request: NameApprovalRequest,
     answer: ChangeView,
     errors: ["NAME_INVALID", "NAME_UNKNOWN", "NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS"],

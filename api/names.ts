@@ -7,11 +7,11 @@ export type RegisteredName = Json<typeof RegisteredName>;
 export const RegisteredName = v.object({
   name: about(v.string(), "Such as `db.weave.internal`."),
   network: v.optional(
-    about(v.string(), "The separate network whose containers find the name. Absent: the default network."),
+    about(v.string(), "The separate network whose containers can resolve the name. Absent for the default network."),
   ),
   addresses: about(v.array(v.string()), "The name's addresses. Empty if the container is stopped."),
   services: about(v.record(v.string(), integer), "The port of each service. Keys have the form `_http._tcp`."),
-  alias: v.optional(about(v.boolean(), "The name is an alias of the container. Reverse look-ups leave it out.")),
+  alias: v.optional(about(v.boolean(), "The name is an alias of the container. Reverse lookups omit it.")),
   unhealthy: v.optional(
     about(
       v.boolean(),
@@ -35,17 +35,17 @@ export type NamesView = Json<typeof NamesView>;
 export const NamesView = v.object({
   domain: about(v.string(), "The mesh's DNS domain, such as `weave.internal`."),
   ttl: about(integer, "The TTL of DNS responses, in seconds."),
-  listening: about(v.array(v.string()), "The addresses at which this host's DNS server answers, on port 53."),
-  failures: about(v.record(v.string(), v.string()), "By address, why the server does not answer there."),
+  listening: about(v.array(v.string()), "The addresses at which this host's DNS server listens on port 53."),
+  failures: about(v.record(v.string(), v.string()), "For each address, why the server is not listening on it."),
   upstream: about(v.array(v.string()), "The DNS servers for all other names."),
   queries: about(
     v.object({ answered: integer, unknown: integer, forwarded: integer, failed: integer }),
-    "The numbers of queries since the server started: answered from the mesh's names, for names that do not exist, forwarded, and not answered.",
+    "Query counts since the server started: answered from mesh names, for nonexistent names, forwarded, and unanswered.",
   ),
   names: v.array(
     v.object({
       ...RegisteredName.entries,
-      container: v.optional(about(v.string(), "The name of its container, if that runs.")),
+      container: v.optional(about(v.string(), "The name of its container, if the container is running.")),
       host: about(
         v.object({ id: v.string(), name: v.string() }),
         "The host that published it, or the route's gateway.",
@@ -66,8 +66,8 @@ export const NamesView = v.object({
 export type NameRequest = Json<typeof NameRequest>;
 export const NameRequest = v.object({
   container: v.optional(about(word, "As in `POST /v1/containers`. If absent, the name belongs to no container.")),
-  name: v.optional(about(word, "`db` or `db.weave.internal`. Absent: the container's name.")),
-  addresses: v.optional(about(requestListOf(word), "Absent: all addresses of the container."), []),
+  name: v.optional(about(word, "`db` or `db.weave.internal`. Defaults to the container's name.")),
+  addresses: v.optional(about(requestListOf(word), "Defaults to all of the container's addresses."), []),
   services: v.optional(v.record(v.string(), wholeNumber(0, 65_535)), {}),
 });
 

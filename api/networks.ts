@@ -6,7 +6,7 @@ const NetworkRequest = v.object({ name: word });
 
 const CreateNetworkRequest = v.object({
   name: about(word, "Up to 128 letters, digits and `_.-`."),
-  subnet: v.optional(about(subnet, "A part of the mesh's range. If absent, the router chooses a free subnet.")),
+  subnet: v.optional(about(subnet, "A subnet of the mesh's range. If absent, the router chooses a free subnet.")),
   ipv6: v.optional(about(v.boolean(), "Give containers IPv6 addresses too. This also applies to an existing network.")),
 });
 
@@ -16,7 +16,7 @@ export const NetworkView = v.object({
   number: about(integer, "The number that identifies the network in each frame; 0 for the default network `weave`."),
   subnet: v.string(),
   ipv6: about(v.boolean(), "Containers get IPv6 addresses even if their runtime does not ask for them."),
-  hosts: about(v.nullable(v.array(v.string())), "Names of the reachable hosts that use it. Null: all hosts."),
+  hosts: about(v.nullable(v.array(v.string())), "Names of the reachable hosts that use it. Null if all hosts use it."),
   warnings: about(v.array(v.string()), "Conflicts with what other hosts declared."),
 });
 
@@ -24,7 +24,7 @@ export const NetworkView = v.object({
 export const networkRoutes = {
   "GET /v1/networks": { summary: "List the networks of the mesh", answer: v.array(NetworkView) },
   "POST /v1/networks": {
-    summary: "Create a network in the whole mesh. Repeating the request is safe",
+    summary: "Create a mesh-wide network. This request is idempotent",
     request: CreateNetworkRequest,
     answer: withChanged(NetworkView),
     errors: ["NETWORK_INVALID", "NETWORK_REFUSED"],

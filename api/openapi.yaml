@@ -5,8 +5,8 @@ info:
   version: "1"
   summary: The API of a host's router, on its unix socket /run/weave/weave.sock.
   description: "This API is experimental: a later version may change it. JSON over HTTP. Errors are RFC 9457 problem
-    details with a stable `code`. A user who can open the socket (root, and the group weave) can enter any network
-    namespace of the host."
+    details with a stable `code`. Any user who can open the socket (root and members of the weave group) can enter any
+    network namespace on the host."
 servers: [{url: http://weave/}]
 paths:
   /v1/version:
@@ -31,7 +31,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/ready:
     get:
-      summary: Check whether this host is ready to forward containers' packets
+      summary: Check whether this host is ready to forward container traffic
       responses:
         "200":
           description: Success
@@ -46,7 +46,7 @@ paths:
         - name: timeoutMs
           in: query
           required: false
-          description: The longest wait.
+          description: The maximum time to wait.
           schema: {type: integer, minimum: 0, maximum: 50000, default: 10000}
       responses:
         "200":
@@ -60,7 +60,7 @@ paths:
                   pending:
                     type: array
                     items: {type: string}
-                    description: The parts of the router that were still working when the time ran out.
+                    description: The parts of the router that were still working when the request timed out.
                   failed:
                     type: array
                     items:
@@ -74,7 +74,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/records:
     get:
-      summary: "List the versions of records: the named ones, or else all that this host or the recovery key has signed"
+      summary: List record versions, either for the named records or for all records signed by this host or the recovery key
       parameters:
         - name: values
           in: query
@@ -84,7 +84,7 @@ paths:
         - name: members
           in: query
           required: false
-          description: Hosts, for the records about their membership.
+          description: The hosts whose membership records to list.
           schema: {type: array, items: {type: string, minLength: 1, maxLength: 4096}, maxItems: 1000}
       responses:
         "200":
@@ -106,7 +106,7 @@ paths:
                       type: integer
                       minimum: 0
                       maximum: 4294967295
-                      description: Records of one key are ordered by epoch, and then by version.
+                      description: Records with the same key are ordered by epoch, and then by version.
                     version: {type: integer, minimum: 0, maximum: 281474976710655}
                   required: [set, key, epoch, version]
         default:
@@ -114,7 +114,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/applied:
     post:
-      summary: Ask hosts whether they have applied versions of records
+      summary: Ask hosts whether they have applied specific record versions
       requestBody:
         required: false
         content:
@@ -137,11 +137,11 @@ paths:
                         type: integer
                         minimum: 0
                         maximum: 4294967295
-                        description: Records of one key are ordered by epoch, and then by version.
+                        description: Records with the same key are ordered by epoch, and then by version.
                       version: {type: integer, minimum: 0, maximum: 281474976710655}
                     required: [set, key, epoch, version]
                   maxItems: 524288
-                  description: "Default: the answer of `GET /v1/records` without names."
+                  description: Defaults to the response from `GET /v1/records` without names.
                 hosts:
                   type: array
                   items: {type: string, minLength: 1, maxLength: 4096}
@@ -151,13 +151,13 @@ paths:
                   type: array
                   items: {type: string, minLength: 1, maxLength: 4096}
                   maxItems: 1000
-                  description: Hosts not to ask, such as one that is being confined.
+                  description: Hosts to skip, such as one that is being confined.
                   default: []
                 timeoutMs:
                   type: integer
                   minimum: 0
                   maximum: 50000
-                  description: How long to repeat the question to pending hosts. With 0, each is asked once.
+                  description: How long to keep polling pending hosts. If 0, each host is asked once.
                   default: 0
               required: []
       responses:
@@ -179,13 +179,13 @@ paths:
                         state:
                           enum: [applied, pending, failed, unreachable]
                           type: string
-                          description: "`applied`: the host claims to have these or newer versions on disk and in the kernel. `pending`: it lacks
-                            a record, is still working, or is part of the mesh but has not answered. `failed`: it has
-                            the records, but a part of its router has failed."
+                          description: "`applied`: the host reports that it has these or newer versions on disk and in the kernel. `pending`: it
+                            is missing a record, is still working, or is part of the mesh but has not responded.
+                            `failed`: it has the records, but part of its router has failed."
                         reasons:
                           type: array
                           items: {type: string}
-                          description: Why the host is pending or has failed. Other hosts tell this only to admins.
+                          description: Why the host is pending or has failed. Other hosts report this only to admins.
                       required: [id, name, state, reasons]
                 required: [applied, hosts]
         default:
@@ -206,7 +206,7 @@ paths:
         - name: except
           in: query
           required: false
-          description: Hosts to leave out, such as one that is being confined. They still count for `policies`.
+          description: Hosts to exclude, such as one that is being confined. They still count for `policies`.
           schema:
             type: array
             items: {type: string, minLength: 1, maxLength: 4096}
@@ -215,13 +215,14 @@ paths:
         - name: timeoutMs
           in: query
           required: false
-          description: Ask every reachable host now, and repeat the question to pending hosts for this long. Without it, the
-            report has the last answers, and nothing is sent.
+          description: Query every reachable host now, and keep polling pending hosts for this long. If absent, the report uses
+            the most recent responses and no hosts are queried.
           schema: {type: integer, minimum: 0, maximum: 50000}
         - name: isComplete
           in: query
           required: false
-          description: The caller has finished its change, so hosts may end the connections that it denies without waiting for more.
+          description: The caller has finished its change, so hosts may close the connections that it denies without waiting for
+            additional changes.
           schema: {type: boolean, default: false}
       responses:
         "200":
@@ -247,8 +248,8 @@ paths:
                           enum: [enforced, pending, failed, offline]
                           type: string
                           description: "`enforced`: the host has confirmed that the restrictions are on its disk and in its kernel. `pending`: it
-                            is reachable, and has not confirmed that. `failed`: it has tried, and keeps retrying.
-                            `offline`: it is not reachable, and gets the restrictions when it returns."
+                            is reachable, but has not confirmed yet. `failed`: it could not apply them and is retrying.
+                            `offline`: it is unreachable and will receive the restrictions when it reconnects."
                         cause:
                           anyOf:
                             - enum: [not-asked, silent, old-key, not-admin, missing-record, busy, failure, offline]
@@ -257,10 +258,10 @@ paths:
                           description: A code for `reason`. Null if the host enforces the restrictions.
                         reason:
                           anyOf: [{type: string}, {type: "null"}]
-                          description: Why the host does not count, as a clause that follows its name.
+                          description: Why the host is not known to enforce the restrictions, as a clause that follows its name.
                         remedy: {anyOf: [{type: string}, {type: "null"}], description: "What to do, as a sentence."}
                       required: [id, name, state, cause, reason, remedy]
-                    description: The hosts that must enforce them, by name. Empty if `kinds` is.
+                    description: The hosts that must enforce them, by name. Empty if `kinds` is empty.
                 required: [kinds, enforced, hosts]
         default:
           description: Failure, PEER_UNKNOWN, PEER_AMBIGUOUS
@@ -277,7 +278,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/options/compare:
     post:
-      summary: Check whether the router runs as it would after a launch with these options
+      summary: Check whether the router is already running with these options
       requestBody:
         required: true
         content:
@@ -296,7 +297,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/log-level:
     put:
-      summary: Set the log level until the router ends
+      summary: Set the log level until the router exits
       requestBody:
         required: true
         content:
@@ -337,7 +338,7 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure
@@ -361,14 +362,15 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/found:
     post:
-      summary: Found a password mesh without waiting for its missing hosts, or found a mesh again that lost its address records
+      summary: Bootstrap a password-protected mesh without waiting for missing hosts, or bootstrap a mesh again after it lost
+        its address records
       responses:
         "200":
           description: Success
@@ -376,7 +378,7 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, NOT_A_MEMBER
@@ -395,14 +397,15 @@ paths:
                   admission:
                     enum: [invitation, password, open]
                     type: string
-                    description: "Who may join: hosts that an admin admits, hosts with the password, or all that reach a member."
+                    description: "Who may join: hosts that an admin admits, hosts with the password, or any machine that can reach a
+                      member."
                   fingerprint:
                     anyOf: [{type: string}, {type: "null"}]
-                    description: The public half of the recovery key. With it a stranger learns the names of hosts.
+                    description: The public half of the recovery key. Anyone who has it can discover host names.
                   admin: {type: boolean, description: Whether this host is an admin.}
                   adminHeardMs:
                     anyOf: [{type: integer}, {type: "null"}]
-                    description: Time since an admin was last reachable. Admissions and ejections since then may be unknown here.
+                    description: Time since an admin was last reachable. Admissions and removals since then may be unknown here.
                   members:
                     type: array
                     items:
@@ -414,8 +417,8 @@ paths:
                         state: {enum: [admin, member, removed], type: string}
                         by:
                           anyOf: [{type: string}, {type: "null"}]
-                          description: The admin that admitted or ejected the host.
-                        at: {type: integer, description: Seconds since 1970.}
+                          description: The admin that admitted or removed the host.
+                        at: {type: integer, description: Unix time in seconds.}
                         reachable: {type: boolean}
                         invitation:
                           anyOf: [{type: string}, {type: "null"}]
@@ -430,13 +433,14 @@ paths:
                                   subnet: {anyOf: [{type: string}, {type: "null"}], description: Null for the default network.}
                                 required: [name, subnet]
                             - {type: "null"}
-                          description: "The only networks that an admin lets a host use. Null: all."
+                          description: The networks that an admin has confined the host to. Null if it may use all networks.
                         ephemeralSeconds:
                           anyOf: [{type: integer}, {type: "null"}]
-                          description: A host is ejected after it has been gone for this many seconds. Null if it is never ejected automatically.
+                          description: The host is removed after it has been offline for this many seconds. Null if it is never removed
+                            automatically.
                         cluster:
                           anyOf: [{type: string}, {type: "null"}]
-                          description: "The Kubernetes cluster that runs a host as a dedicated node, and may eject it. Null: none."
+                          description: The Kubernetes cluster that runs the host as a dedicated node and may remove it. Null if there is none.
                         limit:
                           anyOf:
                             - type: array
@@ -455,7 +459,7 @@ paths:
                               properties: {cluster: {type: string}, state: {enum: [requested, approved, ended], type: string}}
                               required: [cluster, state]
                             - {type: "null"}
-                          description: "The host's latest request to be a node of a cluster too. Null: it has made none."
+                          description: The host's latest request to also become a cluster node. Null if it has made none.
                         featureLevel:
                           type: integer
                           description: The feature level that the host has announced. It cannot enforce policies or terms that need a higher
@@ -486,7 +490,7 @@ paths:
                         by: {type: string, description: The admin that created the invitation.}
                         uses: {type: integer, description: The number of hosts that the invitation admits.}
                         used: {type: integer}
-                        expires: {type: integer, description: "Seconds since 1970; 4294967295: never."}
+                        expires: {type: integer, description: "Unix time in seconds, or 4294967295 for never."}
                         networks:
                           anyOf:
                             - type: array
@@ -497,13 +501,14 @@ paths:
                                   subnet: {anyOf: [{type: string}, {type: "null"}], description: Null for the default network.}
                                 required: [name, subnet]
                             - {type: "null"}
-                          description: "The only networks that an admin lets a host use. Null: all."
+                          description: The networks that an admin has confined the host to. Null if it may use all networks.
                         ephemeralSeconds:
                           anyOf: [{type: integer}, {type: "null"}]
-                          description: A host is ejected after it has been gone for this many seconds. Null if it is never ejected automatically.
+                          description: The host is removed after it has been offline for this many seconds. Null if it is never removed
+                            automatically.
                         cluster:
                           anyOf: [{type: string}, {type: "null"}]
-                          description: "The Kubernetes cluster that runs a host as a dedicated node, and may eject it. Null: none."
+                          description: The Kubernetes cluster that runs the host as a dedicated node and may remove it. Null if there is none.
                       required: [id, by, uses, used, expires, networks, ephemeralSeconds, cluster]
                 required: [admission, fingerprint, admin, adminHeardMs, members, invitations]
         default:
@@ -534,7 +539,7 @@ paths:
                   type: integer
                   minimum: 60
                   maximum: 31622400
-                  description: An invited host is ejected after it has been gone for this many seconds. If absent, it stays a member.
+                  description: An invited host is removed after it has been offline for this many seconds. If absent, it remains a member.
                 cluster:
                   type: string
                   minLength: 1
@@ -542,7 +547,7 @@ paths:
                   description: The invited hosts are the nodes of the Kubernetes cluster with this name.
                 replace:
                   type: boolean
-                  description: Cancel the current invitation of `cluster`. Its terms, uses and expiry become the defaults of the new
+                  description: Replace the current invitation for `cluster`. Its terms, uses and expiry become the defaults for the new
                     invitation.
                   default: false
                 allowOutdated:
@@ -566,7 +571,7 @@ paths:
                   type: string
                   minLength: 1
                   maxLength: 4096
-                  description: The new host's address, with or without `:PORT`. This host dials it, as after `POST /v1/connect`.
+                  description: The new host's address, with or without `:PORT`. This host dials it, as with `POST /v1/connect`.
               required: []
       responses:
         "200":
@@ -581,16 +586,16 @@ paths:
                   omitted:
                     type: array
                     items: {type: string}
-                    description: Further addresses of this host, for which the token has no room.
+                    description: Additional addresses of this host that do not fit in the token.
                   privateOnly:
                     type: boolean
-                    description: The router chose the addresses, and hosts on the internet probably reach none.
+                    description: True if the router chose the addresses and they are probably all unreachable from the internet.
                   vpns:
                     type: array
                     items: {type: string}
                     description: The interfaces of VPNs and other tunnels on which the router chose an address, such as `tailscale0`.
                   id: {type: string}
-                  expires: {type: integer, description: "Seconds since 1970; 4294967295: never."}
+                  expires: {type: integer, description: "Unix time in seconds, or 4294967295 for never."}
                   networks:
                     anyOf:
                       - type: array
@@ -601,13 +606,14 @@ paths:
                             subnet: {anyOf: [{type: string}, {type: "null"}], description: Null for the default network.}
                           required: [name, subnet]
                       - {type: "null"}
-                    description: "The only networks that an admin lets a host use. Null: all."
+                    description: The networks that an admin has confined the host to. Null if it may use all networks.
                   ephemeralSeconds:
                     anyOf: [{type: integer}, {type: "null"}]
-                    description: A host is ejected after it has been gone for this many seconds. Null if it is never ejected automatically.
+                    description: The host is removed after it has been offline for this many seconds. Null if it is never removed
+                      automatically.
                   cluster:
                     anyOf: [{type: string}, {type: "null"}]
-                    description: "The Kubernetes cluster that runs a host as a dedicated node, and may eject it. Null: none."
+                    description: The Kubernetes cluster that runs the host as a dedicated node and may remove it. Null if there is none.
                 required: [token, addresses, omitted, privateOnly, vpns, id, expires, networks, ephemeralSeconds, cluster]
         default:
           description: Failure, HOSTS_OUTDATED, NOT_AN_ADMIN, MESH_HAS_PASSWORD, ADMIN_FULL, NETWORK_UNKNOWN, CLUSTER_NAME_TAKEN,
@@ -615,7 +621,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/invitations/{id}:
     delete:
-      summary: Cancel an invitation
+      summary: Remove an invitation
       parameters:
         - {name: id, in: path, required: true, schema: {type: string, minLength: 1, maxLength: 4096}}
       responses:
@@ -625,22 +631,21 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, NOT_AN_ADMIN, INVITATION_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/admit:
     post:
-      summary: Take back the ejection of a host
+      summary: Readmit a removed host
       requestBody:
         required: true
         content:
           application/json:
             schema:
               type: object
-              properties:
-                peer: {type: string, minLength: 1, maxLength: 4096, description: "A name, id or key of a host."}
+              properties: {peer: {type: string, minLength: 1, maxLength: 4096, description: "A host name, id or key."}}
               required: [peer]
       responses:
         "200":
@@ -649,7 +654,7 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, NOT_AN_ADMIN, PEER_UNKNOWN, EJECTED_BY_ANOTHER, ADMISSION_UNKNOWN, ADMIN_FULL
@@ -678,8 +683,8 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/vouch:
     post:
-      summary: Ask an admin to admit a node of a cluster, or the admin that invited the cluster to eject one. The list of
-        members shows the result
+      summary: Ask an admin to admit a cluster node, or ask the admin that invited the cluster to remove one. The result
+        appears in the member list
       requestBody:
         required: true
         content:
@@ -696,7 +701,7 @@ paths:
                   description: From `weave invite --cluster NAME`.
                 ejects:
                   type: boolean
-                  description: Ask for the node's ejection, and not for its admission.
+                  description: Request that the node be removed instead of admitted.
                   default: false
               required: [key, name, token]
       responses:
@@ -709,7 +714,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/rename:
     post:
-      summary: Give a host another name
+      summary: Rename a host
       requestBody:
         required: true
         content:
@@ -717,7 +722,7 @@ paths:
             schema:
               type: object
               properties:
-                peer: {type: string, minLength: 1, maxLength: 4096, description: "A name, id or key of a host."}
+                peer: {type: string, minLength: 1, maxLength: 4096, description: "A host name, id or key."}
                 name: {type: string, minLength: 1, maxLength: 4096, description: "1 to 63 letters, digits, - _ ."}
               required: [peer, name]
       responses:
@@ -727,7 +732,7 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS, HOST_NAME_TAKEN, ADMIN_FULL
@@ -749,7 +754,7 @@ paths:
                     hosts:
                       type: array
                       items: {type: string}
-                      description: The confined hosts and invitations that it concerns.
+                      description: The confined hosts and invitations that it affects.
                     effect: {type: string, description: "What such a host can do, and how to prevent that."}
                   required: [feature, hosts, effect]
         default:
@@ -765,12 +770,12 @@ paths:
             schema:
               type: object
               properties:
-                peer: {type: string, minLength: 1, maxLength: 4096, description: "A name, id or key of a host."}
+                peer: {type: string, minLength: 1, maxLength: 4096, description: "A host name, id or key."}
                 networks:
                   anyOf:
                     - {type: array, items: {type: string, minLength: 1, maxLength: 4096}, maxItems: 1000}
                     - {type: "null"}
-                  description: "The only networks that the host may use from now on. Null: all."
+                  description: The only networks that the host may use from now on. Null allows all networks.
                 allowOutdated:
                   type: boolean
                   description: Make the change even if some members are below the required feature level. Those hosts will block all
@@ -784,7 +789,7 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, HOSTS_OUTDATED, NOT_AN_ADMIN, MESH_HAS_PASSWORD, HOST_IS_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS,
@@ -792,7 +797,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/accept:
     post:
-      summary: Agree that this host uses more networks than those for which it joined
+      summary: Accept additional networks beyond those that this host joined for
       requestBody:
         required: true
         content:
@@ -804,7 +809,7 @@ paths:
                   anyOf:
                     - {type: array, items: {type: string, minLength: 1, maxLength: 4096}, maxItems: 1000}
                     - {type: "null"}
-                  description: "Further networks that this host uses if an admin grants them. Null: all."
+                  description: Additional networks that this host will use if an admin grants them. Null accepts all networks.
               required: [networks]
       responses:
         "200":
@@ -813,14 +818,14 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, NETWORK_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/eject:
     post:
-      summary: "Eject a host: all members refuse it, and remove its names and labels"
+      summary: Remove a host. All members then reject it and delete its names and labels
       requestBody:
         required: true
         content:
@@ -828,16 +833,16 @@ paths:
             schema:
               type: object
               properties:
-                peer: {type: string, minLength: 1, maxLength: 4096, description: "A name, id or key of a host."}
+                peer: {type: string, minLength: 1, maxLength: 4096, description: "A host name, id or key."}
                 releaseSeconds:
                   type: integer
                   minimum: 0
                   maximum: 31622400
-                  description: Seconds until other hosts may use the ejected host's addresses. Before that you can undo the ejection.
+                  description: Seconds until other hosts may use the removed host's addresses. Until then, you can readmit the host.
                   default: 86400
                 keepToken:
                   type: boolean
-                  description: Keep the host's invitation valid, if it is for several hosts. The token then admits another host in its
+                  description: Keep the host's invitation valid, if it is for multiple hosts. The token can then admit another host in its
                     place.
                   default: false
               required: [peer]
@@ -848,7 +853,7 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, NOT_AN_ADMIN, HOST_IS_ADMIN, PEER_UNKNOWN
@@ -867,13 +872,13 @@ paths:
                   type: string
                   minLength: 1
                   maxLength: 4096
-                  description: The 12 words of the recovery phrase, or the Secret of the cluster that founded the mesh. A host with the
-                    password needs none.
+                  description: The 12 words of the recovery phrase, or the Secret of the cluster that bootstrapped the mesh. Not required
+                    on a host that has the mesh password.
                 dismiss:
                   type: array
-                  items: {type: string, minLength: 1, maxLength: 4096, description: "A name, id or key of a host."}
+                  items: {type: string, minLength: 1, maxLength: 4096, description: "A host name, id or key."}
                   maxItems: 1000
-                  description: Admins to dismiss. Their admissions, ejections and policies stay.
+                  description: Admins to demote. Their admissions, removals and policies remain in effect.
                   default: []
               required: []
       responses:
@@ -888,7 +893,7 @@ paths:
                     type: array
                     items: {type: string}
                     description: Hosts whose records exceeded a limit and were lost, and what to do about them.
-                  changed: {type: boolean, description: "False: it was already so."}
+                  changed: {type: boolean, description: False if nothing needed to change.}
                 required: [warnings, changed]
         default:
           description: Failure, RECOVERY_PHRASE_WRONG, PEER_UNKNOWN, NOT_A_MEMBER
@@ -914,7 +919,7 @@ paths:
           description: Failure, MESH_HAS_PASSWORD, NOT_A_MEMBER
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     put:
-      summary: Accept the recovery key that another host made. Takes up to 30 seconds
+      summary: Trust a recovery key that another host created. Takes up to 30 seconds
       requestBody:
         required: true
         content:
@@ -931,14 +936,14 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, MESH_HAS_PASSWORD, RECOVERY_KEY_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/stop:
     post:
-      summary: End the router and the datapath process; containers and state stay
+      summary: Stop the router and the datapath process, leaving containers and state in place
       responses:
         "200":
           description: Success
@@ -949,7 +954,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/leave:
     post:
-      summary: Hand over this host's addresses, remove everything from the host, and end the router
+      summary: Hand over this host's addresses, remove everything from the host, and stop the router
       requestBody:
         required: false
         content:
@@ -959,7 +964,7 @@ paths:
               properties:
                 force:
                   type: boolean
-                  description: Leave although no other host takes the addresses.
+                  description: Leave even if no other host takes over the addresses.
                   default: false
               required: []
       responses:
@@ -972,12 +977,12 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/trace:
     get:
-      summary: Find the path to a host, and the reasons against other paths; probes for some seconds
+      summary: Find the path to a host and explain why other paths are not used. Probes for several seconds
       parameters:
         - name: to
           in: query
           required: true
-          description: A host by name, id, or the beginning of its key.
+          description: A host name, id or key prefix.
           schema: {type: string, minLength: 1, maxLength: 4096}
       responses:
         "200":
@@ -988,7 +993,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/hosts:
     get:
-      summary: List the hosts with the path to each. Asks the hosts and probes the paths, for up to 12 s
+      summary: List the hosts with the path to each. Queries the hosts and probes the paths, for up to 12 s
       responses:
         "200":
           description: Success
@@ -1003,15 +1008,15 @@ paths:
                     name: {type: string}
                     downSince:
                       anyOf: [{type: integer}, {type: "null"}]
-                      description: When this router found the listed host's router unreachable, in milliseconds since 1970. Null if it is
+                      description: When this router found the listed host's router unreachable, as Unix time in milliseconds. Null if it is
                         reachable.
                     ephemeral: {type: boolean}
                     confined: {type: boolean, description: Whether the host may use only some networks.}
                     path:
                       enum: [self, direct, relayed, tcp, idle, unreachable, down]
                       type: string
-                      description: "tcp: the slow fallback, because UDP is blocked; idle: no path is open yet; unreachable: its router runs,
-                        but no packets arrive; down: nothing answers."
+                      description: "tcp: the slow fallback, because UDP is blocked; idle: no path is open yet; unreachable: its router is
+                        running, but no packets arrive; down: the host is not responding."
                     via: {anyOf: [{type: string}, {type: "null"}], description: The relay.}
                     encrypted:
                       anyOf: [{type: boolean}, {type: "null"}]
@@ -1023,23 +1028,23 @@ paths:
                     interface: {anyOf: [{type: string}, {type: "null"}], description: This host's interface on the path.}
                     loss:
                       anyOf: [{type: number}, {type: "null"}]
-                      description: The packet loss towards the peer in the last minute, from 0 to 1. Null if it was not measured, as without
-                        traffic.
+                      description: The packet loss towards the peer in the last minute, from 0 to 1. Null if it was not measured, for example
+                        because there was no traffic.
                     connected:
                       type: boolean
-                      description: This router reaches the host's router, directly or through others.
+                      description: Whether this router can reach the host's router, directly or through other hosts.
                     address:
                       anyOf: [{type: string}, {type: "null"}]
-                      description: The host's address on the default network. Null if the host has none, or has not answered.
+                      description: The host's address on the default network. Null if the host has none, or has not responded.
                     exposed:
                       anyOf: [{type: boolean}, {type: "null"}]
-                      description: Whether `address` accepts connections. Null if the host has not answered.
+                      description: Whether `address` accepts connections. Null if the host has not responded.
                     ready:
                       anyOf: [{type: boolean}, {type: "null"}]
-                      description: Whether the host's router is ready. Null if the host has not answered.
+                      description: Whether the host's router is ready. Null if the host has not responded.
                     version:
                       anyOf: [{type: string}, {type: "null"}]
-                      description: The version of the host's router. Null if the host has not answered.
+                      description: The version of the host's router. Null if the host has not responded.
                     containers: {type: integer}
                     dependents:
                       type: object
@@ -1050,8 +1055,8 @@ paths:
                           items: {type: array, items: {type: string}}
                           description: The host ids of the first 16 pairs.
                       required: [count, pairs]
-                      description: The pairs of other hosts that can no longer reach each other if this host fails. They are reported for at
-                        most 8 hosts.
+                      description: The pairs of other hosts that could no longer reach each other if this host failed. They are reported for
+                        at most 8 hosts.
                   required:
                     [
                       id,
@@ -1079,7 +1084,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/hosts/containers:
     get:
-      summary: List the containers of all hosts. Asks the hosts for their traffic, for up to 2 s
+      summary: List containers on all hosts. Queries the hosts for their traffic counters, for up to 2 s
       responses:
         "200":
           description: Success
@@ -1094,18 +1099,18 @@ paths:
                     name: {type: string}
                     downSince:
                       anyOf: [{type: integer}, {type: "null"}]
-                      description: When this router found the listed host's router unreachable, in milliseconds since 1970. Null if it is
+                      description: When this router found the listed host's router unreachable, as Unix time in milliseconds. Null if it is
                         reachable.
                     ephemeral: {type: boolean}
                     confined: {type: boolean, description: Whether the host may use only some networks.}
                     containers:
                       type: array
                       items: {$ref: "#/components/schemas/MapContainerView"}
-                      description: The host's containers. If the host is down, those it published last.
+                      description: The host's containers. If the host is down, the ones that it last published.
                     published:
                       type: array
                       items: {$ref: "#/components/schemas/MapPortView"}
-                      description: The host's ports that lead to containers of any host. Empty if it did not answer.
+                      description: The host's ports that forward to containers on any host. Empty if it did not respond.
                   required: [id, name, downSince, ephemeral, confined, containers, published]
         default:
           description: Failure
@@ -1128,7 +1133,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/map/link:
     post:
-      summary: Make a link to the map for a browser on this host
+      summary: Create a link to the map for a browser on this host
       responses:
         "200":
           description: Success
@@ -1138,18 +1143,18 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/flows:
     get:
-      summary: "List the connections of this host's containers in the last hour: the 1,000 with the most traffic"
+      summary: List the 1,000 busiest connections of this host's containers in the last hour
       parameters:
         - name: ends
           in: query
           required: false
-          description: Only flows with an end that matches one of these texts. An address, or the name of a container, host or
-            service, matches only itself. Any other text matches as a part of a name or address.
+          description: Return only flows with an end that matches one of these strings. An address, or the name of a container,
+            host or service, must match exactly. Any other string matches as a substring of a name or address.
           schema: {type: array, items: {type: string}}
         - name: denied
           in: query
           required: false
-          description: Only denied flows. Those of the last hour are then listed latest first.
+          description: Return only denied flows. Flows from the last hour are then listed newest first.
           schema: {type: boolean}
         - name: sinceMs
           in: query
@@ -1166,18 +1171,18 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/flows/week:
     get:
-      summary: List the distinct connections of the last week, as this host or all hosts have recorded them
+      summary: List distinct connections from the last week, as recorded by this host or by all hosts
       parameters:
         - name: ends
           in: query
           required: false
-          description: Only flows with an end that matches one of these texts. An address, or the name of a container, host or
-            service, matches only itself. Any other text matches as a part of a name or address.
+          description: Return only flows with an end that matches one of these strings. An address, or the name of a container,
+            host or service, must match exactly. Any other string matches as a substring of a name or address.
           schema: {type: array, items: {type: string}}
         - name: denied
           in: query
           required: false
-          description: Only denied flows. Those of the last hour are then listed latest first.
+          description: Return only denied flows. Flows from the last hour are then listed newest first.
           schema: {type: boolean}
         - name: sinceMs
           in: query
@@ -1199,7 +1204,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/flows/probes:
     post:
-      summary: Announce test packets of the next 10 s, so that they are not listed as connections
+      summary: Announce test packets for the next 10 s, so that they are not listed as connections
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/ProbesRequest"}}}
@@ -1258,14 +1263,14 @@ paths:
                           required: [id, name]
                         network: {anyOf: [{type: string}, {type: "null"}], description: "Null: all networks."}
                       required: [host, network]
-                    description: "Hosts that receive all groups: they have just started, or have too many groups."
+                    description: Hosts that receive all groups, because they have just started or have too many groups.
                 required: [groups, unfiltered]
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/events:
     get:
-      summary: "Follow events: connections, paths, hosts, addresses, names, drops. A keep-alive comment arrives every 15 s"
+      summary: "Stream events: connections, paths, hosts, addresses, names, drops. A keep-alive comment is sent every 15 s"
       responses:
         "200":
           description: Success
@@ -1275,7 +1280,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/containers:
     get:
-      summary: List attached containers, and containers that are gone and still have addresses
+      summary: List attached containers, and removed containers that still have addresses
       responses:
         "200":
           description: Success
@@ -1285,7 +1290,7 @@ paths:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     post:
-      summary: Attach a container. Repeating the request is safe
+      summary: Attach a container. This request is idempotent
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/AttachRequest"}}}
@@ -1305,8 +1310,8 @@ paths:
                     description: The name of the container's network. Absent for the default network.
                   hostInterface:
                     anyOf: [{type: string}, {type: "null"}]
-                    description: The host's end of the interface. Null if the interface is gone.
-                  closed: {type: boolean, description: No packet passes until the container's labels are known.}
+                    description: The host's end of the interface. Null if the interface no longer exists.
+                  closed: {type: boolean, description: All traffic is blocked until the container's labels are known.}
                   allowlists:
                     type: array
                     items:
@@ -1315,16 +1320,19 @@ paths:
                         scope:
                           enum: [container, host, mesh]
                           type: string
-                          description: "`container`: one container's own list. `host`: a network's list on this host. `mesh`: a network's list on
-                            all hosts, which an admin has signed."
+                          description: "`container`: the allowlist of a single container. `host`: a network's allowlist on this host. `mesh`: a
+                            network's allowlist on all hosts, signed by an admin."
                         name: {type: string, description: The name of the container or of the network.}
                       required: [scope, name]
                     description: The egress allowlists that restrict the container.
                   mac: {anyOf: [{type: string}, {type: "null"}]}
-                  addresses: {type: array, items: {type: string}, description: "With the prefix length: `10.32.0.1/13`."}
+                  addresses:
+                    type: array
+                    items: {type: string}
+                    description: Addresses with a prefix length, such as `10.32.0.1/13`.
                   ipv6: {type: array, items: {type: string}}
                   warnings: {type: array, items: {type: string}}
-                  changed: {type: boolean, description: "False: it was already so."}
+                  changed: {type: boolean, description: False if nothing needed to change.}
                 required: [id, interface, hostInterface, mac, addresses, ipv6, warnings, changed]
         default:
           description: Failure, ADDRESS_INVALID, NAME_INVALID, POLICY_INVALID, NETWORK_UNKNOWN
@@ -1358,8 +1366,8 @@ paths:
                 properties:
                   id: {type: string}
                   interface: {type: string}
-                  released: {type: array, items: {type: string}, description: The addresses that are free now.}
-                  changed: {type: boolean, description: "False: it was already so."}
+                  released: {type: array, items: {type: string}, description: The addresses that were released.}
+                  changed: {type: boolean, description: False if nothing needed to change.}
                 required: [id, interface, released, changed]
         default:
           description: Failure, CONTAINER_UNKNOWN, DETACH_REFUSED
@@ -1376,7 +1384,7 @@ paths:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     post:
-      summary: Create a network in the whole mesh. Repeating the request is safe
+      summary: Create a mesh-wide network. This request is idempotent
       requestBody:
         required: true
         content:
@@ -1412,12 +1420,12 @@ paths:
                     description: Containers get IPv6 addresses even if their runtime does not ask for them.
                   hosts:
                     anyOf: [{type: array, items: {type: string}}, {type: "null"}]
-                    description: "Names of the reachable hosts that use it. Null: all hosts."
+                    description: Names of the reachable hosts that use it. Null if all hosts use it.
                   warnings:
                     type: array
                     items: {type: string}
                     description: Conflicts with what other hosts declared.
-                  changed: {type: boolean, description: "False: it was already so."}
+                  changed: {type: boolean, description: False if nothing needed to change.}
                 required: [name, number, subnet, ipv6, hosts, warnings, changed]
         default:
           description: Failure, NETWORK_INVALID, NETWORK_REFUSED
@@ -1437,7 +1445,7 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, NETWORK_IN_USE, NETWORK_REFUSED
@@ -1449,7 +1457,7 @@ paths:
         - name: container
           in: query
           required: false
-          description: Only the lists that apply to this container.
+          description: Return only the allowlists that apply to this container.
           schema: {type: string, minLength: 1, maxLength: 4096}
       responses:
         "200":
@@ -1464,8 +1472,8 @@ paths:
                     scope:
                       enum: [container, host, mesh]
                       type: string
-                      description: "`container`: one container's own list. `host`: a network's list on this host. `mesh`: a network's list on
-                        all hosts, which an admin has signed."
+                      description: "`container`: the allowlist of a single container. `host`: a network's allowlist on this host. `mesh`: a
+                        network's allowlist on all hosts, signed by an admin."
                     name: {type: string, description: The name of the container or of the network.}
                     entries:
                       type: array
@@ -1473,18 +1481,18 @@ paths:
                       description: The allowed destinations, such as `*.example.org:443`.
                     initial:
                       anyOf: [{type: array, items: {type: string}}, {type: "null"}]
-                      description: The entries in the label `weave.egress`. Null for a list of the mesh.
+                      description: The entries in the `weave.egress` label. Null for a mesh-wide allowlist.
                     containers:
                       type: array
                       items: {type: string}
-                      description: The running containers of this host to which the list applies.
+                      description: The running containers on this host that the allowlist applies to.
                   required: [scope, name, entries, initial, containers]
         default:
           description: Failure, CONTAINER_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/allowlists/edit:
     post:
-      summary: Add entries to a list, or remove them. The answer comes when the kernel enforces the new list
+      summary: Add or remove allowlist entries. Returns once the kernel is enforcing the new allowlist
       requestBody:
         required: false
         content:
@@ -1496,12 +1504,12 @@ paths:
                   type: string
                   minLength: 1
                   maxLength: 4096
-                  description: The name or id of a container. Give either this field or `network`.
+                  description: The name or id of a container. Specify either this field or `network`.
                 network:
                   type: string
                   minLength: 1
                   maxLength: 4096
-                  description: The name of a network that has a list on this host.
+                  description: The name of a network that has an allowlist on this host.
                 add:
                   type: array
                   items: {type: string, minLength: 1, maxLength: 4096}
@@ -1524,8 +1532,8 @@ paths:
                   scope:
                     enum: [container, host, mesh]
                     type: string
-                    description: "`container`: one container's own list. `host`: a network's list on this host. `mesh`: a network's list on
-                      all hosts, which an admin has signed."
+                    description: "`container`: the allowlist of a single container. `host`: a network's allowlist on this host. `mesh`: a
+                      network's allowlist on all hosts, signed by an admin."
                   name: {type: string, description: The name of the container or of the network.}
                   entries:
                     type: array
@@ -1533,16 +1541,16 @@ paths:
                     description: The allowed destinations, such as `*.example.org:443`.
                   initial:
                     anyOf: [{type: array, items: {type: string}}, {type: "null"}]
-                    description: The entries in the label `weave.egress`. Null for a list of the mesh.
+                    description: The entries in the `weave.egress` label. Null for a mesh-wide allowlist.
                   containers:
                     type: array
                     items: {type: string}
-                    description: The running containers of this host to which the list applies.
+                    description: The running containers on this host that the allowlist applies to.
                   changed: {type: boolean}
                   warnings:
                     type: array
                     items: {type: string}
-                    description: Added entries that another list still denies, and removed entries that a wider entry still allows.
+                    description: Added entries that another allowlist still denies, and removed entries that a wider entry still allows.
                 required: [scope, name, entries, initial, containers, changed, warnings]
         default:
           description: Failure, CONTAINER_UNKNOWN, ALLOWLIST_UNKNOWN, NETWORK_REFUSED
@@ -1568,7 +1576,7 @@ paths:
                   type: array
                   items: {type: string, minLength: 1, maxLength: 4096}
                   maxItems: 1000
-                  description: Entries as in the label `weave.egress`, such as `*.example.org:443`.
+                  description: Entries in the format of the `weave.egress` label, such as `*.example.org:443`.
       responses:
         "200":
           description: Success
@@ -1580,21 +1588,21 @@ paths:
                   network: {type: string}
                   before:
                     anyOf: [{type: array, items: {type: string}}, {type: "null"}]
-                    description: "The entries that were allowed. Null: there was no list."
+                    description: The previously allowed entries. Null if there was no allowlist.
                   after:
                     anyOf: [{type: array, items: {type: string}}, {type: "null"}]
-                    description: "The entries that are allowed now. Null: there is no list."
+                    description: The currently allowed entries. Null if there is no allowlist.
                   warnings:
                     type: array
                     items: {type: string}
                     description: Removed entries that a wider entry still allows.
-                  changed: {type: boolean, description: "False: it was already so."}
+                  changed: {type: boolean, description: False if nothing needed to change.}
                 required: [network, before, after, warnings, changed]
         default:
           description: Failure, NOT_AN_ADMIN, NETWORK_INVALID, NETWORK_REFUSED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     patch:
-      summary: Add and remove entries of a network's mesh-wide allowlist. Adding creates the list
+      summary: Add and remove entries of a network's mesh-wide allowlist. Adding an entry creates the allowlist if necessary
       parameters:
         - name: network
           in: path
@@ -1613,13 +1621,13 @@ paths:
                   type: array
                   items: {type: string, minLength: 1, maxLength: 4096}
                   maxItems: 1000
-                  description: Entries as in the label `weave.egress`, such as `*.example.org:443`.
+                  description: Entries in the format of the `weave.egress` label, such as `*.example.org:443`.
                   default: []
                 remove:
                   type: array
                   items: {type: string, minLength: 1, maxLength: 4096}
                   maxItems: 1000
-                  description: Entries as in the label `weave.egress`, such as `*.example.org:443`.
+                  description: Entries in the format of the `weave.egress` label, such as `*.example.org:443`.
                   default: []
       responses:
         "200":
@@ -1632,15 +1640,15 @@ paths:
                   network: {type: string}
                   before:
                     anyOf: [{type: array, items: {type: string}}, {type: "null"}]
-                    description: "The entries that were allowed. Null: there was no list."
+                    description: The previously allowed entries. Null if there was no allowlist.
                   after:
                     anyOf: [{type: array, items: {type: string}}, {type: "null"}]
-                    description: "The entries that are allowed now. Null: there is no list."
+                    description: The currently allowed entries. Null if there is no allowlist.
                   warnings:
                     type: array
                     items: {type: string}
                     description: Removed entries that a wider entry still allows.
-                  changed: {type: boolean, description: "False: it was already so."}
+                  changed: {type: boolean, description: False if nothing needed to change.}
                 required: [network, before, after, warnings, changed]
         default:
           description: Failure, NOT_AN_ADMIN, NETWORK_INVALID, NETWORK_REFUSED, NETWORK_UNKNOWN, ALLOWLIST_UNKNOWN, HOSTS_OUTDATED
@@ -1664,22 +1672,23 @@ paths:
                   network: {type: string}
                   before:
                     anyOf: [{type: array, items: {type: string}}, {type: "null"}]
-                    description: "The entries that were allowed. Null: there was no list."
+                    description: The previously allowed entries. Null if there was no allowlist.
                   after:
                     anyOf: [{type: array, items: {type: string}}, {type: "null"}]
-                    description: "The entries that are allowed now. Null: there is no list."
+                    description: The currently allowed entries. Null if there is no allowlist.
                   warnings:
                     type: array
                     items: {type: string}
                     description: Removed entries that a wider entry still allows.
-                  changed: {type: boolean, description: "False: it was already so."}
+                  changed: {type: boolean, description: False if nothing needed to change.}
                 required: [network, before, after, warnings, changed]
         default:
           description: Failure, NOT_AN_ADMIN, NETWORK_INVALID, NETWORK_REFUSED, ALLOWLIST_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/allowlists/suggestion:
     get:
-      summary: "Suggest a container's allowlists from this host's record: what it used, or its lists plus what they denied"
+      summary: Suggest allowlists for a container from this host's flow record, based on what it used or on its current
+        allowlists plus what they denied
       parameters:
         - name: container
           in: query
@@ -1706,16 +1715,16 @@ paths:
                                 scope:
                                   enum: [container, host, mesh]
                                   type: string
-                                  description: "`container`: one container's own list. `host`: a network's list on this host. `mesh`: a network's list on
-                                    all hosts, which an admin has signed."
+                                  description: "`container`: the allowlist of a single container. `host`: a network's allowlist on this host. `mesh`: a
+                                    network's allowlist on all hosts, signed by an admin."
                                 name: {type: string, description: The name of the container or of the network.}
                               required: [scope, name]
                             - {type: "null"}
-                          description: The list that is extended. Null if the container has none.
+                          description: The allowlist to extend. Null if the container has none.
                         entries:
                           type: array
                           items: {type: string}
-                          description: The present entries, followed by the added ones.
+                          description: The current entries, followed by the added ones.
                         added:
                           type: array
                           items:
@@ -1725,11 +1734,11 @@ paths:
                               reason:
                                 enum: [connected, resolved, denied]
                                 type: string
-                                description: "connected: the container has connected to it; resolved: it has only resolved the name; denied: the list
-                                  has denied it."
+                                description: "connected: the container has connected to it; resolved: it has only resolved the name; denied: the
+                                  allowlist has denied it."
                             required: [entry, reason]
                       required: [list, entries, added]
-                    description: An item for each list that applies, the container's own first. At least one.
+                    description: One item for each applicable allowlist, starting with the container's own. There is always at least one.
                   omitted:
                     type: array
                     items:
@@ -1748,7 +1757,7 @@ paths:
                   incomplete:
                     type: array
                     items: {type: string}
-                    description: Why the lists may not work as they are, a sentence for each reason.
+                    description: Why the allowlists may not work as they are, one sentence per reason.
                 required: [lists, omitted, incomplete]
         default:
           description: Failure, CONTAINER_UNKNOWN, FLOWS_NOT_COUNTED
@@ -1766,7 +1775,7 @@ paths:
                 items:
                   type: object
                   properties:
-                    name: {type: string, description: "The name as in the label `weave.service`, such as `web`."}
+                    name: {type: string, description: "The name from the `weave.service` label, such as `web`."}
                     dnsName: {type: string, description: Such as `web.weave.internal`.}
                     network: {type: string}
                     address:
@@ -1800,7 +1809,7 @@ paths:
                           state:
                             enum: [ready, unhealthy, stopping, unreachable, stopped]
                             type: string
-                            description: Only a `ready` replica gets new connections. `unhealthy` includes a container that is paused, or whose
+                            description: Only a `ready` replica receives new connections. `unhealthy` includes a container that is paused, or whose
                               health check has not passed yet. `unreachable` refers to the replica's host.
                         required: [id, container, host, addresses, state]
                   required: [name, dnsName, network, address, health, retired, replicas]
@@ -1809,7 +1818,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/decisions:
     post:
-      summary: Decide whether new connections may pass. Asks the other hosts for their facts, and sends no probe
+      summary: Determine whether new connections would be allowed. Queries the other hosts, but sends no probes
       requestBody:
         required: true
         content:
@@ -1852,7 +1861,7 @@ paths:
                                 type: string
                                 minLength: 1
                                 maxLength: 4096
-                                description: "The interface on which they arrive. Default: the one that leads back."
+                                description: The interface on which they arrive. Defaults to the interface of the return route.
                             required: [kind, address, host]
                       to: {type: string, minLength: 1, maxLength: 4096}
                       source: {type: string, minLength: 1, maxLength: 4096}
@@ -1938,12 +1947,12 @@ paths:
                                                 description: The name of the container, of the other host, or of the interface.
                                             required: [kind, name]
                                           - {type: "null"}
-                                        description: Null if the packet was stopped before it had a route.
+                                        description: Null if the packet was stopped before it was routed.
                                       source: {type: string, description: The source address with which the packet entered this host.}
                                       destination: {type: string, description: The destination address after this host's translation.}
                                       port: {anyOf: [{type: integer}, {type: "null"}]}
                                     required: [host, entry, exit, source, destination, port]
-                                  description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                  description: The hosts that the packet passes through. docker-proxy adds a second hop on its host.
                                 policies:
                                   type: array
                                   items:
@@ -1957,11 +1966,13 @@ paths:
                                       policies:
                                         type: array
                                         items: {type: string}
-                                        description: The policy of the deciding rule, or else those that isolate the pod.
+                                        description: The policy that contains the deciding rule or, if there is none, the policies that isolate the pod.
                                       rule:
                                         anyOf: [{type: string}, {type: "null"}]
                                         description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                      sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                      sentence:
+                                        type: string
+                                        description: The policies and rules that apply at this end, in evaluation order.
                                     required: [direction, pod, allowed, policies, rule, sentence]
                                   description: The verdict at each end that a policy selects.
                                 notes:
@@ -2007,18 +2018,18 @@ paths:
                                           networks or routes. `no_route`: the sender or its host has no route to the
                                           destination. `no_return_route`: the client's packets arrive, but the replies
                                           are lost. The server is not protected. `no_address`: the sender has no address
-                                          of the destination's IP family. `no_receiver`: no container or host has the
+                                          in the destination's IP family. `no_receiver`: no container or host has the
                                           destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
                                         required: [id, name]
-                                        description: The host that stops the packet.
+                                        description: The host that blocks the packet.
                                       sentence: {type: string}
                                       remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
                                     required: [reason, host, sentence, remedy]
-                                  description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
-                                    route that the sender does not use.
+                                  description: Why the packet probably does not reach the intended server even though nothing drops it, for example
+                                    because the sender does not use a route.
                               required: [verdict, dialled, server, client, translatedBy, hops, policies, notes]
                             - type: object
                               properties:
@@ -2059,14 +2070,14 @@ paths:
                                     would loop, or send a tunnel through itself. `confined`: an admin has confined a
                                     host to other networks or routes. `no_route`: the sender or its host has no route to
                                     the destination. `no_return_route`: the client's packets arrive, but the replies are
-                                    lost. The server is not protected. `no_address`: the sender has no address of the
+                                    lost. The server is not protected. `no_address`: the sender has no address in the
                                     destination's IP family. `no_receiver`: no container or host has the destination
                                     address."
                                 host:
                                   type: object
                                   properties: {id: {type: string}, name: {type: string}}
                                   required: [id, name]
-                                  description: The host that stops the packet.
+                                  description: The host that blocks the packet.
                                 sentence: {type: string}
                                 remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
                                 dialled:
@@ -2121,12 +2132,12 @@ paths:
                                                 description: The name of the container, of the other host, or of the interface.
                                             required: [kind, name]
                                           - {type: "null"}
-                                        description: Null if the packet was stopped before it had a route.
+                                        description: Null if the packet was stopped before it was routed.
                                       source: {type: string, description: The source address with which the packet entered this host.}
                                       destination: {type: string, description: The destination address after this host's translation.}
                                       port: {anyOf: [{type: integer}, {type: "null"}]}
                                     required: [host, entry, exit, source, destination, port]
-                                  description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                  description: The hosts that the packet passes through. docker-proxy adds a second hop on its host.
                                 policies:
                                   type: array
                                   items:
@@ -2140,11 +2151,13 @@ paths:
                                       policies:
                                         type: array
                                         items: {type: string}
-                                        description: The policy of the deciding rule, or else those that isolate the pod.
+                                        description: The policy that contains the deciding rule or, if there is none, the policies that isolate the pod.
                                       rule:
                                         anyOf: [{type: string}, {type: "null"}]
                                         description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                      sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                      sentence:
+                                        type: string
+                                        description: The policies and rules that apply at this end, in evaluation order.
                                     required: [direction, pod, allowed, policies, rule, sentence]
                                   description: The verdict at each end that a policy selects.
                                 notes:
@@ -2190,18 +2203,18 @@ paths:
                                           networks or routes. `no_route`: the sender or its host has no route to the
                                           destination. `no_return_route`: the client's packets arrive, but the replies
                                           are lost. The server is not protected. `no_address`: the sender has no address
-                                          of the destination's IP family. `no_receiver`: no container or host has the
+                                          in the destination's IP family. `no_receiver`: no container or host has the
                                           destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
                                         required: [id, name]
-                                        description: The host that stops the packet.
+                                        description: The host that blocks the packet.
                                       sentence: {type: string}
                                       remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
                                     required: [reason, host, sentence, remedy]
-                                  description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
-                                    route that the sender does not use.
+                                  description: Why the packet probably does not reach the intended server even though nothing drops it, for example
+                                    because the sender does not use a route.
                               required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies, notes]
                             - type: object
                               properties:
@@ -2209,15 +2222,16 @@ paths:
                                 reason:
                                   enum: [host_facts, enforcement, cluster_policies, lan_port]
                                   type: string
-                                  description: "`host_facts`: it depends on facts that a host has not reported. `enforcement`: a host should deny it, but
-                                    is not known to enforce the rules. `cluster_policies`: it depends on a Kubernetes
-                                    cluster whose policies or Services this host does not know. `lan_port`: one end may
-                                    be a device behind a LAN port, which no record lists."
+                                  description: "`host_facts`: it depends on information that a host has not reported. `enforcement`: a host should deny
+                                    it, but is not known to enforce the rules. `cluster_policies`: it depends on a
+                                    Kubernetes cluster whose policies or Services are unknown to this host. `lan_port`:
+                                    one end may be a device behind a LAN port, and such devices are not listed in any
+                                    record."
                                 host:
                                   type: object
                                   properties: {id: {type: string}, name: {type: string}}
                                   required: [id, name]
-                                  description: The host that the missing fact is about.
+                                  description: The host that the missing information concerns.
                                 sentence: {type: string}
                                 remedy: {anyOf: [{type: string}, {type: "null"}]}
                                 expected:
@@ -2260,14 +2274,14 @@ paths:
                                         `confined`: an admin has confined a host to other networks or routes.
                                         `no_route`: the sender or its host has no route to the destination.
                                         `no_return_route`: the client's packets arrive, but the replies are lost. The
-                                        server is not protected. `no_address`: the sender has no address of the
+                                        server is not protected. `no_address`: the sender has no address in the
                                         destination's IP family. `no_receiver`: no container or host has the destination
                                         address."
                                     host:
                                       type: object
                                       properties: {id: {type: string}, name: {type: string}}
                                       required: [id, name]
-                                      description: The host that stops the packet.
+                                      description: The host that blocks the packet.
                                     sentence: {type: string}
                                     remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
                                   required: [reason, host, sentence, remedy]
@@ -2324,12 +2338,12 @@ paths:
                                                 description: The name of the container, of the other host, or of the interface.
                                             required: [kind, name]
                                           - {type: "null"}
-                                        description: Null if the packet was stopped before it had a route.
+                                        description: Null if the packet was stopped before it was routed.
                                       source: {type: string, description: The source address with which the packet entered this host.}
                                       destination: {type: string, description: The destination address after this host's translation.}
                                       port: {anyOf: [{type: integer}, {type: "null"}]}
                                     required: [host, entry, exit, source, destination, port]
-                                  description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                  description: The hosts that the packet passes through. docker-proxy adds a second hop on its host.
                                 policies:
                                   type: array
                                   items:
@@ -2343,11 +2357,13 @@ paths:
                                       policies:
                                         type: array
                                         items: {type: string}
-                                        description: The policy of the deciding rule, or else those that isolate the pod.
+                                        description: The policy that contains the deciding rule or, if there is none, the policies that isolate the pod.
                                       rule:
                                         anyOf: [{type: string}, {type: "null"}]
                                         description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                      sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                      sentence:
+                                        type: string
+                                        description: The policies and rules that apply at this end, in evaluation order.
                                     required: [direction, pod, allowed, policies, rule, sentence]
                                   description: The verdict at each end that a policy selects.
                                 notes:
@@ -2393,18 +2409,18 @@ paths:
                                           networks or routes. `no_route`: the sender or its host has no route to the
                                           destination. `no_return_route`: the client's packets arrive, but the replies
                                           are lost. The server is not protected. `no_address`: the sender has no address
-                                          of the destination's IP family. `no_receiver`: no container or host has the
+                                          in the destination's IP family. `no_receiver`: no container or host has the
                                           destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
                                         required: [id, name]
-                                        description: The host that stops the packet.
+                                        description: The host that blocks the packet.
                                       sentence: {type: string}
                                       remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
                                     required: [reason, host, sentence, remedy]
-                                  description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
-                                    route that the sender does not use.
+                                  description: Why the packet probably does not reach the intended server even though nothing drops it, for example
+                                    because the sender does not use a route.
                               required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies, notes]
                           description: "If the kernel chooses among several servers, this is the most permissive outcome: allowed, then unknown,
                             then denied."
@@ -2467,12 +2483,12 @@ paths:
                                                   description: The name of the container, of the other host, or of the interface.
                                               required: [kind, name]
                                             - {type: "null"}
-                                          description: Null if the packet was stopped before it had a route.
+                                          description: Null if the packet was stopped before it was routed.
                                         source: {type: string, description: The source address with which the packet entered this host.}
                                         destination: {type: string, description: The destination address after this host's translation.}
                                         port: {anyOf: [{type: integer}, {type: "null"}]}
                                       required: [host, entry, exit, source, destination, port]
-                                    description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                    description: The hosts that the packet passes through. docker-proxy adds a second hop on its host.
                                   policies:
                                     type: array
                                     items:
@@ -2486,11 +2502,13 @@ paths:
                                         policies:
                                           type: array
                                           items: {type: string}
-                                          description: The policy of the deciding rule, or else those that isolate the pod.
+                                          description: The policy that contains the deciding rule or, if there is none, the policies that isolate the pod.
                                         rule:
                                           anyOf: [{type: string}, {type: "null"}]
                                           description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                        sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                        sentence:
+                                          type: string
+                                          description: The policies and rules that apply at this end, in evaluation order.
                                       required: [direction, pod, allowed, policies, rule, sentence]
                                     description: The verdict at each end that a policy selects.
                                   notes:
@@ -2536,18 +2554,18 @@ paths:
                                             has confined a host to other networks or routes. `no_route`: the sender or
                                             its host has no route to the destination. `no_return_route`: the client's
                                             packets arrive, but the replies are lost. The server is not protected.
-                                            `no_address`: the sender has no address of the destination's IP family.
+                                            `no_address`: the sender has no address in the destination's IP family.
                                             `no_receiver`: no container or host has the destination address."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
                                           required: [id, name]
-                                          description: The host that stops the packet.
+                                          description: The host that blocks the packet.
                                         sentence: {type: string}
                                         remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
                                       required: [reason, host, sentence, remedy]
-                                    description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
-                                      route that the sender does not use.
+                                    description: Why the packet probably does not reach the intended server even though nothing drops it, for example
+                                      because the sender does not use a route.
                                 required: [verdict, dialled, server, client, translatedBy, hops, policies, notes]
                               - type: object
                                 properties:
@@ -2589,13 +2607,13 @@ paths:
                                       an admin has confined a host to other networks or routes. `no_route`: the sender
                                       or its host has no route to the destination. `no_return_route`: the client's
                                       packets arrive, but the replies are lost. The server is not protected.
-                                      `no_address`: the sender has no address of the destination's IP family.
+                                      `no_address`: the sender has no address in the destination's IP family.
                                       `no_receiver`: no container or host has the destination address."
                                   host:
                                     type: object
                                     properties: {id: {type: string}, name: {type: string}}
                                     required: [id, name]
-                                    description: The host that stops the packet.
+                                    description: The host that blocks the packet.
                                   sentence: {type: string}
                                   remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
                                   dialled:
@@ -2650,12 +2668,12 @@ paths:
                                                   description: The name of the container, of the other host, or of the interface.
                                               required: [kind, name]
                                             - {type: "null"}
-                                          description: Null if the packet was stopped before it had a route.
+                                          description: Null if the packet was stopped before it was routed.
                                         source: {type: string, description: The source address with which the packet entered this host.}
                                         destination: {type: string, description: The destination address after this host's translation.}
                                         port: {anyOf: [{type: integer}, {type: "null"}]}
                                       required: [host, entry, exit, source, destination, port]
-                                    description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                    description: The hosts that the packet passes through. docker-proxy adds a second hop on its host.
                                   policies:
                                     type: array
                                     items:
@@ -2669,11 +2687,13 @@ paths:
                                         policies:
                                           type: array
                                           items: {type: string}
-                                          description: The policy of the deciding rule, or else those that isolate the pod.
+                                          description: The policy that contains the deciding rule or, if there is none, the policies that isolate the pod.
                                         rule:
                                           anyOf: [{type: string}, {type: "null"}]
                                           description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                        sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                        sentence:
+                                          type: string
+                                          description: The policies and rules that apply at this end, in evaluation order.
                                       required: [direction, pod, allowed, policies, rule, sentence]
                                     description: The verdict at each end that a policy selects.
                                   notes:
@@ -2719,18 +2739,18 @@ paths:
                                             has confined a host to other networks or routes. `no_route`: the sender or
                                             its host has no route to the destination. `no_return_route`: the client's
                                             packets arrive, but the replies are lost. The server is not protected.
-                                            `no_address`: the sender has no address of the destination's IP family.
+                                            `no_address`: the sender has no address in the destination's IP family.
                                             `no_receiver`: no container or host has the destination address."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
                                           required: [id, name]
-                                          description: The host that stops the packet.
+                                          description: The host that blocks the packet.
                                         sentence: {type: string}
                                         remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
                                       required: [reason, host, sentence, remedy]
-                                    description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
-                                      route that the sender does not use.
+                                    description: Why the packet probably does not reach the intended server even though nothing drops it, for example
+                                      because the sender does not use a route.
                                 required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies, notes]
                               - type: object
                                 properties:
@@ -2738,15 +2758,16 @@ paths:
                                   reason:
                                     enum: [host_facts, enforcement, cluster_policies, lan_port]
                                     type: string
-                                    description: "`host_facts`: it depends on facts that a host has not reported. `enforcement`: a host should deny it, but
-                                      is not known to enforce the rules. `cluster_policies`: it depends on a Kubernetes
-                                      cluster whose policies or Services this host does not know. `lan_port`: one end
-                                      may be a device behind a LAN port, which no record lists."
+                                    description: "`host_facts`: it depends on information that a host has not reported. `enforcement`: a host should deny
+                                      it, but is not known to enforce the rules. `cluster_policies`: it depends on a
+                                      Kubernetes cluster whose policies or Services are unknown to this host.
+                                      `lan_port`: one end may be a device behind a LAN port, and such devices are not
+                                      listed in any record."
                                   host:
                                     type: object
                                     properties: {id: {type: string}, name: {type: string}}
                                     required: [id, name]
-                                    description: The host that the missing fact is about.
+                                    description: The host that the missing information concerns.
                                   sentence: {type: string}
                                   remedy: {anyOf: [{type: string}, {type: "null"}]}
                                   expected:
@@ -2790,13 +2811,13 @@ paths:
                                           networks or routes. `no_route`: the sender or its host has no route to the
                                           destination. `no_return_route`: the client's packets arrive, but the replies
                                           are lost. The server is not protected. `no_address`: the sender has no address
-                                          of the destination's IP family. `no_receiver`: no container or host has the
+                                          in the destination's IP family. `no_receiver`: no container or host has the
                                           destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
                                         required: [id, name]
-                                        description: The host that stops the packet.
+                                        description: The host that blocks the packet.
                                       sentence: {type: string}
                                       remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
                                     required: [reason, host, sentence, remedy]
@@ -2853,12 +2874,12 @@ paths:
                                                   description: The name of the container, of the other host, or of the interface.
                                               required: [kind, name]
                                             - {type: "null"}
-                                          description: Null if the packet was stopped before it had a route.
+                                          description: Null if the packet was stopped before it was routed.
                                         source: {type: string, description: The source address with which the packet entered this host.}
                                         destination: {type: string, description: The destination address after this host's translation.}
                                         port: {anyOf: [{type: integer}, {type: "null"}]}
                                       required: [host, entry, exit, source, destination, port]
-                                    description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                    description: The hosts that the packet passes through. docker-proxy adds a second hop on its host.
                                   policies:
                                     type: array
                                     items:
@@ -2872,11 +2893,13 @@ paths:
                                         policies:
                                           type: array
                                           items: {type: string}
-                                          description: The policy of the deciding rule, or else those that isolate the pod.
+                                          description: The policy that contains the deciding rule or, if there is none, the policies that isolate the pod.
                                         rule:
                                           anyOf: [{type: string}, {type: "null"}]
                                           description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                        sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                        sentence:
+                                          type: string
+                                          description: The policies and rules that apply at this end, in evaluation order.
                                       required: [direction, pod, allowed, policies, rule, sentence]
                                     description: The verdict at each end that a policy selects.
                                   notes:
@@ -2922,29 +2945,29 @@ paths:
                                             has confined a host to other networks or routes. `no_route`: the sender or
                                             its host has no route to the destination. `no_return_route`: the client's
                                             packets arrive, but the replies are lost. The server is not protected.
-                                            `no_address`: the sender has no address of the destination's IP family.
+                                            `no_address`: the sender has no address in the destination's IP family.
                                             `no_receiver`: no container or host has the destination address."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
                                           required: [id, name]
-                                          description: The host that stops the packet.
+                                          description: The host that blocks the packet.
                                         sentence: {type: string}
                                         remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
                                       required: [reason, host, sentence, remedy]
-                                    description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
-                                      route that the sender does not use.
+                                    description: Why the packet probably does not reach the intended server even though nothing drops it, for example
+                                      because the sender does not use a route.
                                 required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies, notes]
                           description: The outcomes for the other servers, such as the replicas of a service.
                       required: [outcome, alternatives]
-                    description: One for each connection, in the same order.
+                    description: One result for each connection, in the same order.
                 required: [decisions]
         default:
           description: Failure, PEER_UNKNOWN, PEER_AMBIGUOUS, CONTAINER_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/decisions/ports:
     post:
-      summary: Decide on all protocols and ports between two ends
+      summary: Evaluate all protocols and ports between two endpoints
       requestBody:
         required: true
         content:
@@ -2982,7 +3005,7 @@ paths:
                           type: string
                           minLength: 1
                           maxLength: 4096
-                          description: "The interface on which they arrive. Default: the one that leads back."
+                          description: The interface on which they arrive. Defaults to the interface of the return route.
                       required: [kind, address, host]
                 to: {type: string, minLength: 1, maxLength: 4096}
                 source: {type: string, minLength: 1, maxLength: 4096}
@@ -3065,12 +3088,12 @@ paths:
                                                 description: The name of the container, of the other host, or of the interface.
                                             required: [kind, name]
                                           - {type: "null"}
-                                        description: Null if the packet was stopped before it had a route.
+                                        description: Null if the packet was stopped before it was routed.
                                       source: {type: string, description: The source address with which the packet entered this host.}
                                       destination: {type: string, description: The destination address after this host's translation.}
                                       port: {anyOf: [{type: integer}, {type: "null"}]}
                                     required: [host, entry, exit, source, destination, port]
-                                  description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                  description: The hosts that the packet passes through. docker-proxy adds a second hop on its host.
                                 policies:
                                   type: array
                                   items:
@@ -3084,11 +3107,13 @@ paths:
                                       policies:
                                         type: array
                                         items: {type: string}
-                                        description: The policy of the deciding rule, or else those that isolate the pod.
+                                        description: The policy that contains the deciding rule or, if there is none, the policies that isolate the pod.
                                       rule:
                                         anyOf: [{type: string}, {type: "null"}]
                                         description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                      sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                      sentence:
+                                        type: string
+                                        description: The policies and rules that apply at this end, in evaluation order.
                                     required: [direction, pod, allowed, policies, rule, sentence]
                                   description: The verdict at each end that a policy selects.
                                 notes:
@@ -3134,18 +3159,18 @@ paths:
                                           networks or routes. `no_route`: the sender or its host has no route to the
                                           destination. `no_return_route`: the client's packets arrive, but the replies
                                           are lost. The server is not protected. `no_address`: the sender has no address
-                                          of the destination's IP family. `no_receiver`: no container or host has the
+                                          in the destination's IP family. `no_receiver`: no container or host has the
                                           destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
                                         required: [id, name]
-                                        description: The host that stops the packet.
+                                        description: The host that blocks the packet.
                                       sentence: {type: string}
                                       remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
                                     required: [reason, host, sentence, remedy]
-                                  description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
-                                    route that the sender does not use.
+                                  description: Why the packet probably does not reach the intended server even though nothing drops it, for example
+                                    because the sender does not use a route.
                               required: [verdict, dialled, server, client, translatedBy, hops, policies, notes]
                             - type: object
                               properties:
@@ -3186,14 +3211,14 @@ paths:
                                     would loop, or send a tunnel through itself. `confined`: an admin has confined a
                                     host to other networks or routes. `no_route`: the sender or its host has no route to
                                     the destination. `no_return_route`: the client's packets arrive, but the replies are
-                                    lost. The server is not protected. `no_address`: the sender has no address of the
+                                    lost. The server is not protected. `no_address`: the sender has no address in the
                                     destination's IP family. `no_receiver`: no container or host has the destination
                                     address."
                                 host:
                                   type: object
                                   properties: {id: {type: string}, name: {type: string}}
                                   required: [id, name]
-                                  description: The host that stops the packet.
+                                  description: The host that blocks the packet.
                                 sentence: {type: string}
                                 remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
                                 dialled:
@@ -3248,12 +3273,12 @@ paths:
                                                 description: The name of the container, of the other host, or of the interface.
                                             required: [kind, name]
                                           - {type: "null"}
-                                        description: Null if the packet was stopped before it had a route.
+                                        description: Null if the packet was stopped before it was routed.
                                       source: {type: string, description: The source address with which the packet entered this host.}
                                       destination: {type: string, description: The destination address after this host's translation.}
                                       port: {anyOf: [{type: integer}, {type: "null"}]}
                                     required: [host, entry, exit, source, destination, port]
-                                  description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                  description: The hosts that the packet passes through. docker-proxy adds a second hop on its host.
                                 policies:
                                   type: array
                                   items:
@@ -3267,11 +3292,13 @@ paths:
                                       policies:
                                         type: array
                                         items: {type: string}
-                                        description: The policy of the deciding rule, or else those that isolate the pod.
+                                        description: The policy that contains the deciding rule or, if there is none, the policies that isolate the pod.
                                       rule:
                                         anyOf: [{type: string}, {type: "null"}]
                                         description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                      sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                      sentence:
+                                        type: string
+                                        description: The policies and rules that apply at this end, in evaluation order.
                                     required: [direction, pod, allowed, policies, rule, sentence]
                                   description: The verdict at each end that a policy selects.
                                 notes:
@@ -3317,18 +3344,18 @@ paths:
                                           networks or routes. `no_route`: the sender or its host has no route to the
                                           destination. `no_return_route`: the client's packets arrive, but the replies
                                           are lost. The server is not protected. `no_address`: the sender has no address
-                                          of the destination's IP family. `no_receiver`: no container or host has the
+                                          in the destination's IP family. `no_receiver`: no container or host has the
                                           destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
                                         required: [id, name]
-                                        description: The host that stops the packet.
+                                        description: The host that blocks the packet.
                                       sentence: {type: string}
                                       remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
                                     required: [reason, host, sentence, remedy]
-                                  description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
-                                    route that the sender does not use.
+                                  description: Why the packet probably does not reach the intended server even though nothing drops it, for example
+                                    because the sender does not use a route.
                               required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies, notes]
                             - type: object
                               properties:
@@ -3336,15 +3363,16 @@ paths:
                                 reason:
                                   enum: [host_facts, enforcement, cluster_policies, lan_port]
                                   type: string
-                                  description: "`host_facts`: it depends on facts that a host has not reported. `enforcement`: a host should deny it, but
-                                    is not known to enforce the rules. `cluster_policies`: it depends on a Kubernetes
-                                    cluster whose policies or Services this host does not know. `lan_port`: one end may
-                                    be a device behind a LAN port, which no record lists."
+                                  description: "`host_facts`: it depends on information that a host has not reported. `enforcement`: a host should deny
+                                    it, but is not known to enforce the rules. `cluster_policies`: it depends on a
+                                    Kubernetes cluster whose policies or Services are unknown to this host. `lan_port`:
+                                    one end may be a device behind a LAN port, and such devices are not listed in any
+                                    record."
                                 host:
                                   type: object
                                   properties: {id: {type: string}, name: {type: string}}
                                   required: [id, name]
-                                  description: The host that the missing fact is about.
+                                  description: The host that the missing information concerns.
                                 sentence: {type: string}
                                 remedy: {anyOf: [{type: string}, {type: "null"}]}
                                 expected:
@@ -3387,14 +3415,14 @@ paths:
                                         `confined`: an admin has confined a host to other networks or routes.
                                         `no_route`: the sender or its host has no route to the destination.
                                         `no_return_route`: the client's packets arrive, but the replies are lost. The
-                                        server is not protected. `no_address`: the sender has no address of the
+                                        server is not protected. `no_address`: the sender has no address in the
                                         destination's IP family. `no_receiver`: no container or host has the destination
                                         address."
                                     host:
                                       type: object
                                       properties: {id: {type: string}, name: {type: string}}
                                       required: [id, name]
-                                      description: The host that stops the packet.
+                                      description: The host that blocks the packet.
                                     sentence: {type: string}
                                     remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
                                   required: [reason, host, sentence, remedy]
@@ -3451,12 +3479,12 @@ paths:
                                                 description: The name of the container, of the other host, or of the interface.
                                             required: [kind, name]
                                           - {type: "null"}
-                                        description: Null if the packet was stopped before it had a route.
+                                        description: Null if the packet was stopped before it was routed.
                                       source: {type: string, description: The source address with which the packet entered this host.}
                                       destination: {type: string, description: The destination address after this host's translation.}
                                       port: {anyOf: [{type: integer}, {type: "null"}]}
                                     required: [host, entry, exit, source, destination, port]
-                                  description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                  description: The hosts that the packet passes through. docker-proxy adds a second hop on its host.
                                 policies:
                                   type: array
                                   items:
@@ -3470,11 +3498,13 @@ paths:
                                       policies:
                                         type: array
                                         items: {type: string}
-                                        description: The policy of the deciding rule, or else those that isolate the pod.
+                                        description: The policy that contains the deciding rule or, if there is none, the policies that isolate the pod.
                                       rule:
                                         anyOf: [{type: string}, {type: "null"}]
                                         description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                      sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                      sentence:
+                                        type: string
+                                        description: The policies and rules that apply at this end, in evaluation order.
                                     required: [direction, pod, allowed, policies, rule, sentence]
                                   description: The verdict at each end that a policy selects.
                                 notes:
@@ -3520,18 +3550,18 @@ paths:
                                           networks or routes. `no_route`: the sender or its host has no route to the
                                           destination. `no_return_route`: the client's packets arrive, but the replies
                                           are lost. The server is not protected. `no_address`: the sender has no address
-                                          of the destination's IP family. `no_receiver`: no container or host has the
+                                          in the destination's IP family. `no_receiver`: no container or host has the
                                           destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
                                         required: [id, name]
-                                        description: The host that stops the packet.
+                                        description: The host that blocks the packet.
                                       sentence: {type: string}
                                       remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
                                     required: [reason, host, sentence, remedy]
-                                  description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
-                                    route that the sender does not use.
+                                  description: Why the packet probably does not reach the intended server even though nothing drops it, for example
+                                    because the sender does not use a route.
                               required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies, notes]
                           description: "If the kernel chooses among several servers, this is the most permissive outcome: allowed, then unknown,
                             then denied."
@@ -3594,12 +3624,12 @@ paths:
                                                   description: The name of the container, of the other host, or of the interface.
                                               required: [kind, name]
                                             - {type: "null"}
-                                          description: Null if the packet was stopped before it had a route.
+                                          description: Null if the packet was stopped before it was routed.
                                         source: {type: string, description: The source address with which the packet entered this host.}
                                         destination: {type: string, description: The destination address after this host's translation.}
                                         port: {anyOf: [{type: integer}, {type: "null"}]}
                                       required: [host, entry, exit, source, destination, port]
-                                    description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                    description: The hosts that the packet passes through. docker-proxy adds a second hop on its host.
                                   policies:
                                     type: array
                                     items:
@@ -3613,11 +3643,13 @@ paths:
                                         policies:
                                           type: array
                                           items: {type: string}
-                                          description: The policy of the deciding rule, or else those that isolate the pod.
+                                          description: The policy that contains the deciding rule or, if there is none, the policies that isolate the pod.
                                         rule:
                                           anyOf: [{type: string}, {type: "null"}]
                                           description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                        sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                        sentence:
+                                          type: string
+                                          description: The policies and rules that apply at this end, in evaluation order.
                                       required: [direction, pod, allowed, policies, rule, sentence]
                                     description: The verdict at each end that a policy selects.
                                   notes:
@@ -3663,18 +3695,18 @@ paths:
                                             has confined a host to other networks or routes. `no_route`: the sender or
                                             its host has no route to the destination. `no_return_route`: the client's
                                             packets arrive, but the replies are lost. The server is not protected.
-                                            `no_address`: the sender has no address of the destination's IP family.
+                                            `no_address`: the sender has no address in the destination's IP family.
                                             `no_receiver`: no container or host has the destination address."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
                                           required: [id, name]
-                                          description: The host that stops the packet.
+                                          description: The host that blocks the packet.
                                         sentence: {type: string}
                                         remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
                                       required: [reason, host, sentence, remedy]
-                                    description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
-                                      route that the sender does not use.
+                                    description: Why the packet probably does not reach the intended server even though nothing drops it, for example
+                                      because the sender does not use a route.
                                 required: [verdict, dialled, server, client, translatedBy, hops, policies, notes]
                               - type: object
                                 properties:
@@ -3716,13 +3748,13 @@ paths:
                                       an admin has confined a host to other networks or routes. `no_route`: the sender
                                       or its host has no route to the destination. `no_return_route`: the client's
                                       packets arrive, but the replies are lost. The server is not protected.
-                                      `no_address`: the sender has no address of the destination's IP family.
+                                      `no_address`: the sender has no address in the destination's IP family.
                                       `no_receiver`: no container or host has the destination address."
                                   host:
                                     type: object
                                     properties: {id: {type: string}, name: {type: string}}
                                     required: [id, name]
-                                    description: The host that stops the packet.
+                                    description: The host that blocks the packet.
                                   sentence: {type: string}
                                   remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
                                   dialled:
@@ -3777,12 +3809,12 @@ paths:
                                                   description: The name of the container, of the other host, or of the interface.
                                               required: [kind, name]
                                             - {type: "null"}
-                                          description: Null if the packet was stopped before it had a route.
+                                          description: Null if the packet was stopped before it was routed.
                                         source: {type: string, description: The source address with which the packet entered this host.}
                                         destination: {type: string, description: The destination address after this host's translation.}
                                         port: {anyOf: [{type: integer}, {type: "null"}]}
                                       required: [host, entry, exit, source, destination, port]
-                                    description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                    description: The hosts that the packet passes through. docker-proxy adds a second hop on its host.
                                   policies:
                                     type: array
                                     items:
@@ -3796,11 +3828,13 @@ paths:
                                         policies:
                                           type: array
                                           items: {type: string}
-                                          description: The policy of the deciding rule, or else those that isolate the pod.
+                                          description: The policy that contains the deciding rule or, if there is none, the policies that isolate the pod.
                                         rule:
                                           anyOf: [{type: string}, {type: "null"}]
                                           description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                        sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                        sentence:
+                                          type: string
+                                          description: The policies and rules that apply at this end, in evaluation order.
                                       required: [direction, pod, allowed, policies, rule, sentence]
                                     description: The verdict at each end that a policy selects.
                                   notes:
@@ -3846,18 +3880,18 @@ paths:
                                             has confined a host to other networks or routes. `no_route`: the sender or
                                             its host has no route to the destination. `no_return_route`: the client's
                                             packets arrive, but the replies are lost. The server is not protected.
-                                            `no_address`: the sender has no address of the destination's IP family.
+                                            `no_address`: the sender has no address in the destination's IP family.
                                             `no_receiver`: no container or host has the destination address."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
                                           required: [id, name]
-                                          description: The host that stops the packet.
+                                          description: The host that blocks the packet.
                                         sentence: {type: string}
                                         remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
                                       required: [reason, host, sentence, remedy]
-                                    description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
-                                      route that the sender does not use.
+                                    description: Why the packet probably does not reach the intended server even though nothing drops it, for example
+                                      because the sender does not use a route.
                                 required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies, notes]
                               - type: object
                                 properties:
@@ -3865,15 +3899,16 @@ paths:
                                   reason:
                                     enum: [host_facts, enforcement, cluster_policies, lan_port]
                                     type: string
-                                    description: "`host_facts`: it depends on facts that a host has not reported. `enforcement`: a host should deny it, but
-                                      is not known to enforce the rules. `cluster_policies`: it depends on a Kubernetes
-                                      cluster whose policies or Services this host does not know. `lan_port`: one end
-                                      may be a device behind a LAN port, which no record lists."
+                                    description: "`host_facts`: it depends on information that a host has not reported. `enforcement`: a host should deny
+                                      it, but is not known to enforce the rules. `cluster_policies`: it depends on a
+                                      Kubernetes cluster whose policies or Services are unknown to this host.
+                                      `lan_port`: one end may be a device behind a LAN port, and such devices are not
+                                      listed in any record."
                                   host:
                                     type: object
                                     properties: {id: {type: string}, name: {type: string}}
                                     required: [id, name]
-                                    description: The host that the missing fact is about.
+                                    description: The host that the missing information concerns.
                                   sentence: {type: string}
                                   remedy: {anyOf: [{type: string}, {type: "null"}]}
                                   expected:
@@ -3917,13 +3952,13 @@ paths:
                                           networks or routes. `no_route`: the sender or its host has no route to the
                                           destination. `no_return_route`: the client's packets arrive, but the replies
                                           are lost. The server is not protected. `no_address`: the sender has no address
-                                          of the destination's IP family. `no_receiver`: no container or host has the
+                                          in the destination's IP family. `no_receiver`: no container or host has the
                                           destination address."
                                       host:
                                         type: object
                                         properties: {id: {type: string}, name: {type: string}}
                                         required: [id, name]
-                                        description: The host that stops the packet.
+                                        description: The host that blocks the packet.
                                       sentence: {type: string}
                                       remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
                                     required: [reason, host, sentence, remedy]
@@ -3980,12 +4015,12 @@ paths:
                                                   description: The name of the container, of the other host, or of the interface.
                                               required: [kind, name]
                                             - {type: "null"}
-                                          description: Null if the packet was stopped before it had a route.
+                                          description: Null if the packet was stopped before it was routed.
                                         source: {type: string, description: The source address with which the packet entered this host.}
                                         destination: {type: string, description: The destination address after this host's translation.}
                                         port: {anyOf: [{type: integer}, {type: "null"}]}
                                       required: [host, entry, exit, source, destination, port]
-                                    description: The hosts that the packet passes. docker-proxy adds a second hop on its host.
+                                    description: The hosts that the packet passes through. docker-proxy adds a second hop on its host.
                                   policies:
                                     type: array
                                     items:
@@ -3999,11 +4034,13 @@ paths:
                                         policies:
                                           type: array
                                           items: {type: string}
-                                          description: The policy of the deciding rule, or else those that isolate the pod.
+                                          description: The policy that contains the deciding rule or, if there is none, the policies that isolate the pod.
                                         rule:
                                           anyOf: [{type: string}, {type: "null"}]
                                           description: The deciding rule, as `namespace/name egress 1`. Null if no rule matches.
-                                        sentence: {type: string, description: "The policies and rules that apply at this end, in their order."}
+                                        sentence:
+                                          type: string
+                                          description: The policies and rules that apply at this end, in evaluation order.
                                       required: [direction, pod, allowed, policies, rule, sentence]
                                     description: The verdict at each end that a policy selects.
                                   notes:
@@ -4049,22 +4086,22 @@ paths:
                                             has confined a host to other networks or routes. `no_route`: the sender or
                                             its host has no route to the destination. `no_return_route`: the client's
                                             packets arrive, but the replies are lost. The server is not protected.
-                                            `no_address`: the sender has no address of the destination's IP family.
+                                            `no_address`: the sender has no address in the destination's IP family.
                                             `no_receiver`: no container or host has the destination address."
                                         host:
                                           type: object
                                           properties: {id: {type: string}, name: {type: string}}
                                           required: [id, name]
-                                          description: The host that stops the packet.
+                                          description: The host that blocks the packet.
                                         sentence: {type: string}
                                         remedy: {anyOf: [{type: string}, {type: "null"}], description: How to allow the connection.}
                                       required: [reason, host, sentence, remedy]
-                                    description: Why the packet probably misses the server that the user means, although nothing drops it. An example is a
-                                      route that the sender does not use.
+                                    description: Why the packet probably does not reach the intended server even though nothing drops it, for example
+                                      because the sender does not use a route.
                                 required: [verdict, reason, host, sentence, remedy, dialled, server, client, translatedBy, hops, policies, notes]
                           description: The outcomes for the other servers, such as the replicas of a service.
                       required: [protocol, firstPort, lastPort, outcome, alternatives]
-                    description: They cover all ports. Each has the decision for its first port.
+                    description: The ranges cover all ports. Each includes the decision for its first port.
                 required: [ranges]
         default:
           description: Failure, PEER_UNKNOWN, PEER_AMBIGUOUS, CONTAINER_UNKNOWN
@@ -4090,7 +4127,7 @@ paths:
                     items: {type: string}
                     description: The interfaces and networks that may connect to containers through this host.
                   warnings: {type: array, items: {type: string}}
-                  changed: {type: boolean, description: "False: it was already so."}
+                  changed: {type: boolean, description: False if nothing needed to change.}
                 required: [addresses, name, from, warnings, changed]
         default:
           description: Failure, ADDRESS_INVALID, EXPOSE_REFUSED, NAME_INVALID, NAME_REFUSED
@@ -4110,7 +4147,7 @@ paths:
                 type: object
                 properties:
                   addresses: {type: array, items: {type: string}}
-                  changed: {type: boolean, description: "False: it was already so."}
+                  changed: {type: boolean, description: False if nothing needed to change.}
                 required: [addresses, changed]
         default:
           description: Failure
@@ -4136,7 +4173,7 @@ paths:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     put:
-      summary: Announce a route through this host. Repeating the request is safe
+      summary: Announce a route through this host. This request is idempotent
       requestBody:
         required: true
         content:
@@ -4174,9 +4211,9 @@ paths:
                   state:
                     enum: [active, standby, down, unapproved, closed, refused]
                     type: string
-                    description: "`active`: the host is the gateway. `standby`: it can take over. `down`: it does not answer. `unapproved`:
-                      an admin must approve the route. `closed`: this host is confined, and no admin has approved that
-                      it uses the route. `refused`: see `services.refusal`."
+                    description: "`active`: the host is the gateway. `standby`: it can take over. `down`: it is not responding.
+                      `unapproved`: an admin must approve the route. `closed`: this host is confined, and no admin has
+                      approved its use of the route. `refused`: see `services.refusal`."
                   twoWay: {type: boolean}
                   names:
                     type: array
@@ -4187,23 +4224,23 @@ paths:
                           type: string
                           minLength: 1
                           maxLength: 4096
-                          description: Such as `printer`. A request may append the mesh's domain; a response never includes it.
+                          description: A name such as `printer`. A request may append the mesh's domain; a response never includes it.
                         address:
                           type: string
                           minLength: 1
                           maxLength: 4096
-                          description: An IPv4 address of the route's network.
+                          description: An IPv4 address in the route's network.
                       required: [name, address]
                     description: The DNS names in the approval, sorted.
                   conflict:
                     anyOf: [{type: string}, {type: "null"}]
-                    description: A network of this host that overlaps the route. If there is one, only containers with `--route` use the
+                    description: A network on this host that overlaps the route. If there is one, only containers with `--route` use the
                       route, unless the route leads to Services.
                   unaccepted:
                     anyOf: [{enum: [public, name-server, limit], type: string}, {type: "null"}]
-                    description: "Why this host's programs use the route only after `PUT /v1/routes/accepted`. `public`: the route contains
-                      public addresses. `name-server`: it contains a name server of this host. `limit`: this host joined
-                      for some networks only."
+                    description: "Why this host's programs cannot use the route without `PUT /v1/routes/accepted`. `public`: the route
+                      contains public addresses. `name-server`: it contains one of this host's DNS servers. `limit`:
+                      this host joined for specific networks only."
                   services:
                     anyOf:
                       - type: object
@@ -4215,13 +4252,13 @@ paths:
                       - {type: "null"}
                     description: Not null if the route leads to the Services of a Kubernetes cluster. `refusal` says why hosts do not use
                       the Service range or, if they use the range, why they do not use the domain.
-                  changed: {type: boolean, description: "False: it was already so."}
+                  changed: {type: boolean, description: False if nothing needed to change.}
                 required: [network, host, state, twoWay, names, conflict, unaccepted, services, changed]
         default:
           description: Failure, ROUTE_INVALID, ROUTE_REFUSED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     delete:
-      summary: Withdraw a route of this host
+      summary: Stop announcing a route through this host
       parameters:
         - name: network
           in: query
@@ -4235,14 +4272,14 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, ROUTE_INVALID, ROUTE_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/routes/services:
     put:
-      summary: Offer the Services of this node's cluster. A request without an offer withdraws it
+      summary: Offer the Services of this node's cluster. A request without an offer removes the current one
       requestBody:
         required: false
         content:
@@ -4296,13 +4333,13 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, ROUTE_INVALID
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     delete:
-      summary: Take back the acceptance of a network's routes
+      summary: Decline previously accepted routes to a network
       parameters:
         - name: network
           in: query
@@ -4316,14 +4353,14 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, ROUTE_INVALID, ROUTE_UNKNOWN, EXPOSE_REFUSED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/routes/approvals:
     put:
-      summary: Allow a host to be the gateway to a network, or to use its route
+      summary: Allow a host to act as the gateway to a network, or to use its route
       requestBody:
         required: true
         content:
@@ -4340,10 +4377,10 @@ paths:
                   type: string
                   minLength: 1
                   maxLength: 4096
-                  description: The name, id or key of the host that the approval is for.
+                  description: The name, id or key of the host to approve.
                 use:
                   type: boolean
-                  description: The approval lets a confined host use the routes to the network, but not be their gateway.
+                  description: The approval lets a confined host use the routes to the network, but not act as their gateway.
                   default: false
                 names:
                   type: array
@@ -4354,16 +4391,16 @@ paths:
                         type: string
                         minLength: 1
                         maxLength: 4096
-                        description: Such as `printer`. A request may append the mesh's domain; a response never includes it.
+                        description: A name such as `printer`. A request may append the mesh's domain; a response never includes it.
                       address:
                         type: string
                         minLength: 1
                         maxLength: 4096
-                        description: An IPv4 address of the route's network.
+                        description: An IPv4 address in the route's network.
                     required: [name, address]
                   maxItems: 256
-                  description: DNS names of machines in the network. They replace the approval's current names, which stay if the field is
-                    absent. Not allowed together with `use`.
+                  description: DNS names of machines in the network. They replace the approval's current names, which are kept if the
+                    field is absent. Cannot be combined with `use`.
               required: [network, host]
       responses:
         "200":
@@ -4373,7 +4410,7 @@ paths:
               schema:
                 type: object
                 properties:
-                  changed: {type: boolean, description: "False: it was already so."}
+                  changed: {type: boolean, description: False if nothing needed to change.}
                   names:
                     type: array
                     items:
@@ -4383,25 +4420,25 @@ paths:
                           type: string
                           minLength: 1
                           maxLength: 4096
-                          description: Such as `printer`. A request may append the mesh's domain; a response never includes it.
+                          description: A name such as `printer`. A request may append the mesh's domain; a response never includes it.
                         address:
                           type: string
                           minLength: 1
                           maxLength: 4096
-                          description: An IPv4 address of the route's network.
+                          description: An IPv4 address in the route's network.
                       required: [name, address]
                     description: The DNS names in the approval, sorted.
                   removedNames:
                     type: array
                     items: {type: string}
-                    description: The names that the approval had before, and has no longer.
+                    description: The names that were removed from the approval.
                   warnings: {type: array, items: {type: string}}
                 required: [changed, names, removedNames, warnings]
         default:
           description: Failure, ROUTE_INVALID, NAME_INVALID, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     delete:
-      summary: Withdraw the approval of a route, with its names
+      summary: Revoke a route's approval, including its names
       parameters:
         - name: network
           in: query
@@ -4411,12 +4448,12 @@ paths:
         - name: host
           in: query
           required: true
-          description: The name, id or key of the host that the approval is for.
+          description: The name, id or key of the host to approve.
           schema: {type: string, minLength: 1, maxLength: 4096}
         - name: use
           in: query
           required: false
-          description: The approval lets a confined host use the routes to the network, but not be their gateway.
+          description: The approval lets a confined host use the routes to the network, but not act as their gateway.
           schema: {type: boolean, default: false}
       responses:
         "200":
@@ -4425,7 +4462,7 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, ROUTE_INVALID, ROUTE_UNKNOWN, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS
@@ -4452,14 +4489,14 @@ paths:
                         hostPorts: {type: string}
                         masquerade: {type: boolean, description: The container sees this host's address in place of the client's.}
                         mayMove: {type: boolean, description: The port follows the container's name to any host.}
-                        target: {type: string, description: The address of the container that gets the connections.}
+                        target: {type: string, description: The address of the container that receives the connections.}
                         host: {type: string, description: The name of the container's host.}
                         problem:
                           type: string
                           description: Why the port does not work, as the end of the sentence "the port ...". Absent if it works.
                         whyIpv4Only:
                           type: string
-                          description: "Why the port refuses IPv6 clients. Absent: it serves them, or has no container."
+                          description: Why the port rejects IPv6 clients. Absent if it serves them or has no container.
                         warning:
                           type: string
                           description: Completes the sentence "the port ...", if another host claims the name, or an interface has no gateway.
@@ -4479,7 +4516,7 @@ paths:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     put:
-      summary: Forward ports of this host to a container
+      summary: Forward ports on this host to a container
       requestBody:
         required: true
         content:
@@ -4493,7 +4530,7 @@ paths:
                   type: string
                   minLength: 1
                   maxLength: 4096
-                  description: Such as `25`, `2222:22` (the host's port first), `53/udp` or `27015-27020/udp`.
+                  description: A port specification such as `25`, `2222:22` (the host's port first), `53/udp` or `27015-27020/udp`.
                 masquerade:
                   type: boolean
                   description: The container sees this host's address in place of the client's.
@@ -4510,7 +4547,7 @@ paths:
                   default: false
                 mayBeAbsent:
                   type: boolean
-                  description: The container need not run yet. Give `host` or `mayMove` too.
+                  description: The container does not have to be running yet. Requires `host` or `mayMove`.
                   default: false
               required: [name, ports]
       responses:
@@ -4527,30 +4564,30 @@ paths:
                   hostPorts: {type: string}
                   masquerade: {type: boolean, description: The container sees this host's address in place of the client's.}
                   mayMove: {type: boolean, description: The port follows the container's name to any host.}
-                  target: {type: string, description: The address of the container that gets the connections.}
+                  target: {type: string, description: The address of the container that receives the connections.}
                   host: {type: string, description: The name of the container's host.}
                   problem:
                     type: string
                     description: Why the port does not work, as the end of the sentence "the port ...". Absent if it works.
                   whyIpv4Only:
                     type: string
-                    description: "Why the port refuses IPv6 clients. Absent: it serves them, or has no container."
+                    description: Why the port rejects IPv6 clients. Absent if it serves them or has no container.
                   warning:
                     type: string
                     description: Completes the sentence "the port ...", if another host claims the name, or an interface has no gateway.
-                  changed: {type: boolean, description: "False: it was already so."}
+                  changed: {type: boolean, description: False if nothing needed to change.}
                 required: [name, network, ports, hostPorts, masquerade, mayMove, changed]
         default:
           description: Failure, PUBLISH_INVALID, NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_UNKNOWN, PUBLISH_REFUSED, PEER_UNKNOWN,
             PEER_AMBIGUOUS
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     delete:
-      summary: Stop forwarding ports of this host, and end their connections
+      summary: Stop forwarding ports on this host and close their connections
       parameters:
         - name: ports
           in: query
           required: true
-          description: Such as `25`, `2222:22` (the host's port first), `53/udp` or `27015-27020/udp`.
+          description: A port specification such as `25`, `2222:22` (the host's port first), `53/udp` or `27015-27020/udp`.
           schema: {type: string, minLength: 1, maxLength: 4096}
       responses:
         "200":
@@ -4559,7 +4596,7 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, PUBLISH_INVALID, PUBLISH_REFUSED
@@ -4580,7 +4617,7 @@ paths:
                   type: string
                   minLength: 1
                   maxLength: 4096
-                  description: Such as `25`, `2222:22` (the host's port first), `53/udp` or `27015-27020/udp`.
+                  description: A port specification such as `25`, `2222:22` (the host's port first), `53/udp` or `27015-27020/udp`.
                 host:
                   type: string
                   minLength: 1
@@ -4594,14 +4631,14 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, PUBLISH_INVALID, NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_UNKNOWN, PUBLISH_REFUSED, NOT_AN_ADMIN,
             PEER_UNKNOWN, PEER_AMBIGUOUS
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     delete:
-      summary: Withdraw the approval of published ports
+      summary: Revoke approval for published ports
       parameters:
         - name: name
           in: query
@@ -4615,7 +4652,7 @@ paths:
         - name: ports
           in: query
           required: true
-          description: Such as `25`, `2222:22` (the host's port first), `53/udp` or `27015-27020/udp`.
+          description: A port specification such as `25`, `2222:22` (the host's port first), `53/udp` or `27015-27020/udp`.
           schema: {type: string, minLength: 1, maxLength: 4096}
         - name: host
           in: query
@@ -4629,7 +4666,7 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, PUBLISH_INVALID, NAME_INVALID, NETWORK_UNKNOWN, PUBLISH_UNKNOWN, PUBLISH_REFUSED, NOT_AN_ADMIN,
@@ -4649,8 +4686,8 @@ paths:
                   type: object
                   properties:
                     network: {type: string}
-                    exists: {type: boolean, description: False while the mesh has no such network.}
-                    directory: {type: string, description: The directory that holds the socket `docker.sock`.}
+                    exists: {type: boolean, description: False if the network does not exist yet.}
+                    directory: {type: string, description: The directory that contains the `docker.sock` socket.}
                     listed: {type: integer, description: The number of listed containers.}
                     approved:
                       type: array
@@ -4663,7 +4700,7 @@ paths:
                             enum: [reachable, unreachable, confined, removed, replaced]
                             type: string
                             description: "`confined`: the host may not use the network. `removed`: it has left the mesh. `replaced`: it has left,
-                              and a host with another key has its name."
+                              and a host with a different key now has its name."
                         required: [name, key, state]
                       description: The other hosts whose containers are listed.
                   required: [network, exists, directory, listed, approved]
@@ -4672,7 +4709,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/discovery/{network}:
     get:
-      summary: List a served network's containers, and say why any of them is left out
+      summary: List a served network's containers, with the reason for any that are omitted
       parameters:
         - name: network
           in: path
@@ -4688,8 +4725,8 @@ paths:
                 type: object
                 properties:
                   network: {type: string}
-                  exists: {type: boolean, description: False while the mesh has no such network.}
-                  directory: {type: string, description: The directory that holds the socket `docker.sock`.}
+                  exists: {type: boolean, description: False if the network does not exist yet.}
+                  directory: {type: string, description: The directory that contains the `docker.sock` socket.}
                   listed: {type: integer, description: The number of listed containers.}
                   approved:
                     type: array
@@ -4702,7 +4739,7 @@ paths:
                           enum: [reachable, unreachable, confined, removed, replaced]
                           type: string
                           description: "`confined`: the host may not use the network. `removed`: it has left the mesh. `replaced`: it has left,
-                            and a host with another key has its name."
+                            and a host with a different key now has its name."
                       required: [name, key, state]
                     description: The other hosts whose containers are listed.
                   containers:
@@ -4717,10 +4754,10 @@ paths:
                         state:
                           enum: [listed, other-network, no-label, not-approved, no-address, not-offered, not-fetched, unreachable, over-limit]
                           type: string
-                          description: "`listed`, or why the container is not."
+                          description: "`listed`, or the reason why the container is not listed."
                         reason:
                           anyOf: [{type: string}, {type: "null"}]
-                          description: Why the container is not listed and what to do, or why it may get no requests.
+                          description: Why the container is not listed and what to do, or why it may not receive requests.
                       required: [name, id, host, addresses, state, reason]
                   warnings: {type: array, items: {type: string}}
                 required: [network, exists, directory, listed, approved, containers, warnings]
@@ -4747,8 +4784,8 @@ paths:
                 type: object
                 properties:
                   network: {type: string}
-                  exists: {type: boolean, description: False while the mesh has no such network.}
-                  directory: {type: string, description: The directory that holds the socket `docker.sock`.}
+                  exists: {type: boolean, description: False if the network does not exist yet.}
+                  directory: {type: string, description: The directory that contains the `docker.sock` socket.}
                   listed: {type: integer, description: The number of listed containers.}
                   approved:
                     type: array
@@ -4761,11 +4798,11 @@ paths:
                           enum: [reachable, unreachable, confined, removed, replaced]
                           type: string
                           description: "`confined`: the host may not use the network. `removed`: it has left the mesh. `replaced`: it has left,
-                            and a host with another key has its name."
+                            and a host with a different key now has its name."
                       required: [name, key, state]
                     description: The other hosts whose containers are listed.
                   warnings: {type: array, items: {type: string}}
-                  changed: {type: boolean, description: "False: it was already so."}
+                  changed: {type: boolean, description: False if nothing needed to change.}
                 required: [network, exists, directory, listed, approved, warnings, changed]
         default:
           description: Failure, NETWORK_INVALID, DISCOVERY_REFUSED
@@ -4785,14 +4822,14 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/discovery/{network}/hosts/{host}:
     put:
-      summary: List another host's containers too. The approval is bound to the host's key
+      summary: Include another host's containers. The approval is bound to the host's key
       parameters:
         - name: network
           in: path
@@ -4821,9 +4858,9 @@ paths:
                     enum: [reachable, unreachable, confined, removed, replaced]
                     type: string
                     description: "`confined`: the host may not use the network. `removed`: it has left the mesh. `replaced`: it has left,
-                      and a host with another key has its name."
+                      and a host with a different key now has its name."
                   warnings: {type: array, items: {type: string}}
-                  changed: {type: boolean, description: "False: it was already so."}
+                  changed: {type: boolean, description: False if nothing needed to change.}
                 required: [name, key, state, warnings, changed]
         default:
           description: Failure, DISCOVERY_UNKNOWN, DISCOVERY_REFUSED, PEER_UNKNOWN, PEER_AMBIGUOUS
@@ -4848,7 +4885,7 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, DISCOVERY_UNKNOWN, DISCOVERY_REFUSED, PEER_UNKNOWN, PEER_AMBIGUOUS
@@ -4868,11 +4905,14 @@ paths:
                   properties:
                     port: {type: string, description: The interface's name.}
                     network: {type: string}
-                    shareDhcp: {type: boolean, description: DHCP and router advertisements pass the port.}
+                    shareDhcp:
+                      type: boolean
+                      description: Whether DHCP and router advertisements are forwarded through the port.
                     state:
                       enum: [forwarding, standby, listening, no-link, unusable]
                       type: string
-                      description: "`standby`: another port forwards for this LAN. `listening`: the port looks for other ports on its LAN."
+                      description: "`standby`: another port is forwarding for this LAN. `listening`: the port is looking for other ports on
+                        its LAN."
                     reason: {anyOf: [{type: string}, {type: "null"}], description: Why the port is unusable.}
                     neighbours:
                       type: array
@@ -4884,19 +4924,19 @@ paths:
                           network: {type: string}
                           forwards: {type: boolean}
                         required: [host, port, network, forwards]
-                      description: The other ports of the mesh on the same LAN.
+                      description: The other mesh ports on the same LAN.
                   required: [port, network, shareDhcp, state, reason, neighbours]
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/lan-ports/{port}:
     put:
-      summary: Connect the LAN at a port to a network. Waits until the port forwards or stands by
+      summary: Connect a LAN to a network through a port. Waits until the port is forwarding or on standby
       parameters:
         - name: port
           in: path
           required: true
-          description: The name of an Ethernet interface of this host.
+          description: The name of an Ethernet interface on this host.
           schema: {type: string, minLength: 1, maxLength: 4096}
       requestBody:
         required: false
@@ -4911,7 +4951,10 @@ paths:
                   minLength: 1
                   maxLength: 4096
                   description: "The network to connect the LAN to; default: `weave`."
-                shareDhcp: {type: boolean, description: DHCP and router advertisements pass the port., default: false}
+                shareDhcp:
+                  type: boolean
+                  description: Whether DHCP and router advertisements are forwarded through the port.
+                  default: false
       responses:
         "200":
           description: Success
@@ -4922,11 +4965,14 @@ paths:
                 properties:
                   port: {type: string, description: The interface's name.}
                   network: {type: string}
-                  shareDhcp: {type: boolean, description: DHCP and router advertisements pass the port.}
+                  shareDhcp:
+                    type: boolean
+                    description: Whether DHCP and router advertisements are forwarded through the port.
                   state:
                     enum: [forwarding, standby, listening, no-link, unusable]
                     type: string
-                    description: "`standby`: another port forwards for this LAN. `listening`: the port looks for other ports on its LAN."
+                    description: "`standby`: another port is forwarding for this LAN. `listening`: the port is looking for other ports on
+                      its LAN."
                   reason: {anyOf: [{type: string}, {type: "null"}], description: Why the port is unusable.}
                   neighbours:
                     type: array
@@ -4938,8 +4984,8 @@ paths:
                         network: {type: string}
                         forwards: {type: boolean}
                       required: [host, port, network, forwards]
-                    description: The other ports of the mesh on the same LAN.
-                  changed: {type: boolean, description: "False: it was already so."}
+                    description: The other mesh ports on the same LAN.
+                  changed: {type: boolean, description: False if nothing needed to change.}
                 required: [port, network, shareDhcp, state, reason, neighbours, changed]
         default:
           description: Failure, LAN_PORT_UNKNOWN, LAN_PORT_REFUSED, NETWORK_UNKNOWN
@@ -4958,14 +5004,14 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, LAN_PORT_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/cluster/role:
     put:
-      summary: Request that this host becomes a node of a cluster. On an admin, the request is approved at once
+      summary: Request that this host become a node of a cluster. On an admin, the request is approved immediately
       requestBody:
         required: true
         content:
@@ -4984,13 +5030,13 @@ paths:
                 type: object
                 properties:
                   isApproved: {type: boolean}
-                  changed: {type: boolean, description: "False: it was already so."}
+                  changed: {type: boolean, description: False if nothing needed to change.}
                 required: [isApproved, changed]
         default:
           description: Failure, CLUSTER_UNKNOWN, NODE_ROLE_REFUSED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     delete:
-      summary: End this host's node role, and disconnect its pods. The host stays a member
+      summary: Remove this host's node role and disconnect its pods. The host remains a member
       responses:
         "200":
           description: Success
@@ -4998,7 +5044,7 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, NODE_ROLE_REFUSED
@@ -5010,7 +5056,7 @@ paths:
         - name: host
           in: path
           required: true
-          description: A name, id or key of a host.
+          description: A host name, id or key.
           schema: {type: string, minLength: 1, maxLength: 4096}
       requestBody:
         required: true
@@ -5028,18 +5074,18 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS, NODE_ROLE_REFUSED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     delete:
-      summary: Withdraw the approval of a host's node role
+      summary: Revoke a host's node role approval
       parameters:
         - name: host
           in: path
           required: true
-          description: A name, id or key of a host.
+          description: A host name, id or key.
           schema: {type: string, minLength: 1, maxLength: 4096}
       responses:
         "200":
@@ -5048,14 +5094,14 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/cluster/agent:
     post:
-      summary: Report that a Kubernetes agent runs beside this router, and ask whether it may work
+      summary: Report that a Kubernetes agent is running alongside this router, and ask whether it may proceed
       requestBody:
         required: false
         content:
@@ -5079,17 +5125,18 @@ paths:
                 properties:
                   refusal:
                     anyOf: [{type: string}, {type: "null"}]
-                    description: Why this host accepts no pods, and what to do. Null if it accepts pods.
+                    description: Why this host is not accepting pods, and how to fix it. Null if it is accepting pods.
                   session:
                     type: string
-                    description: Changes when the router restarts or the role begins again. The agent must then send all its objects again.
+                    description: Changes when the router restarts or the node role is reactivated. The agent must then resend all its
+                      objects.
                 required: [refusal, session]
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/cluster/intruders:
     put:
-      summary: Tell all hosts which members joined with the token of this node's cluster although no Node named them
+      summary: Notify all hosts of members that joined with this cluster's token but have no matching Node
       requestBody:
         required: true
         content:
@@ -5108,7 +5155,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/settings:
     get:
-      summary: Get the settings that a mesh file describes, as this host has them. Waits until the mesh has a ring
+      summary: Get the settings that a mesh file describes, as seen by this host. Waits until the mesh has a ring
       responses:
         "200":
           description: Success
@@ -5162,7 +5209,7 @@ paths:
                             masquerade: {type: boolean}
                             host:
                               anyOf: [{type: string, pattern: "^[0-9a-f]{64}$"}, {type: "null"}]
-                              description: "The key of the container's host. Null: the port may move."
+                              description: The key of the container's host. Null if the port may move.
                           required: [name, network, ports, masquerade, host]
                         maxItems: 1000
                       discovery:
@@ -5206,12 +5253,13 @@ paths:
                           description: The entries that are allowed, in their canonical form.
                         problem:
                           anyOf: [{type: string}, {type: "null"}]
-                          description: Why the list allows less than an admin wrote.
+                          description: Why the allowlist is more restrictive than what the admin specified.
                         by:
                           anyOf: [{type: string}, {type: "null"}]
                           description: The key of the admin that last changed the setting.
                       required: [network, entries, problem, by]
-                    description: The networks' mesh-wide allowlists. A list outlasts its network. Empty unless this host is an admin.
+                    description: The networks' mesh-wide allowlists. An allowlist persists after its network is removed. Empty unless this
+                      host is an admin.
                   policies:
                     type: array
                     items:
@@ -5273,7 +5321,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/settings/hosts:
     get:
-      summary: Ask other members for their own settings. Waits 9 s for a host that does not answer
+      summary: Ask other members for their own settings. Waits up to 9 s for each host to respond
       responses:
         "200":
           description: Success
@@ -5328,7 +5376,7 @@ paths:
                                   masquerade: {type: boolean}
                                   host:
                                     anyOf: [{type: string, pattern: "^[0-9a-f]{64}$"}, {type: "null"}]
-                                    description: "The key of the container's host. Null: the port may move."
+                                    description: The key of the container's host. Null if the port may move.
                                 required: [name, network, ports, masquerade, host]
                               maxItems: 1000
                             discovery:
@@ -5346,14 +5394,14 @@ paths:
                               maxItems: 1000
                           required: [exposed, routes, acceptedRoutes, names, published, discovery]
                         - {type: "null"}
-                      description: The settings that the host reports. Null without a valid answer.
+                      description: The settings that the host reports. Null if there was no valid response.
                   required: [key, settings]
         default:
           description: Failure, NOT_AN_ADMIN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/settings/trusted:
     put:
-      summary: Confirm that a member is the host to which policies and mesh files refer by its current name
+      summary: Confirm that a member is the host that policies and mesh files mean by its current name
       requestBody:
         required: true
         content:
@@ -5371,14 +5419,14 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, NOT_AN_ADMIN, PEER_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/ring:
     get:
-      summary: Wait until the mesh has a ring of addresses
+      summary: Wait until the mesh has an address ring
       responses:
         "200":
           description: Success
@@ -5394,7 +5442,7 @@ paths:
         - name: about
           in: query
           required: true
-          description: An address of the mesh, or a host by name, id, or the beginning of its key.
+          description: A mesh address, or a host name, id or key prefix.
           schema: {type: string, minLength: 1, maxLength: 4096}
       responses:
         "200":
@@ -5474,7 +5522,7 @@ paths:
                   name: {type: string, description: Such as `db.weave.internal`.}
                   network:
                     type: string
-                    description: "The separate network whose containers find the name. Absent: the default network."
+                    description: The separate network whose containers can resolve the name. Absent for the default network.
                   addresses:
                     type: array
                     items: {type: string}
@@ -5484,9 +5532,7 @@ paths:
                     propertyNames: {type: string}
                     additionalProperties: {type: integer}
                     description: The port of each service. Keys have the form `_http._tcp`.
-                  alias:
-                    type: boolean
-                    description: The name is an alias of the container. Reverse look-ups leave it out.
+                  alias: {type: boolean, description: The name is an alias of the container. Reverse lookups omit it.}
                   unhealthy:
                     type: boolean
                     description: The container's health check has not passed. Its addresses are used only if no healthy container has the
@@ -5502,13 +5548,13 @@ paths:
                     description: A container's id, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or
                       `weave:extern` for anything else.
                   warnings: {type: array, items: {type: string}}
-                  changed: {type: boolean, description: "False: it was already so."}
+                  changed: {type: boolean, description: False if nothing needed to change.}
                 required: [name, addresses, services, owner, warnings, changed]
         default:
           description: Failure, NAME_INVALID, NAME_REFUSED, CONTAINER_UNKNOWN
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     delete:
-      summary: "Remove names that this host published: by container, name or address"
+      summary: Remove names that this host published, by container, name or address
       parameters:
         - name: container
           in: query
@@ -5536,14 +5582,14 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/names/lookup:
     post:
-      summary: Get the addresses that the mesh's DNS gives a container for a name
+      summary: Get the addresses that mesh DNS returns when a container resolves a name
       requestBody:
         required: true
         content:
@@ -5584,13 +5630,13 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, NAME_INVALID, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     delete:
-      summary: Withdraw the approval of a name
+      summary: Revoke a name's approval
       parameters:
         - name: name
           in: query
@@ -5609,14 +5655,14 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, NAME_INVALID, NAME_UNKNOWN, NOT_AN_ADMIN, PEER_UNKNOWN, PEER_AMBIGUOUS
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/policy:
     get:
-      summary: Get the policies, with the containers that they match and the connections that each rule allowed here
+      summary: Get the policies, with the containers that they match and the connections that each rule allowed on this host
       parameters:
         - name: policy
           in: query
@@ -5653,7 +5699,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/policy/objects:
     post:
-      summary: Apply policies and labels of namespaces to the containers of the mesh that are not pods
+      summary: Apply policies and namespace labels to all containers in the mesh other than pods
       requestBody:
         required: true
         content:
@@ -5677,7 +5723,7 @@ paths:
                   default: []
                 approveHosts:
                   type: boolean
-                  description: Approve the members to whose names a policy gives access for the first time.
+                  description: Approve the members whose names a policy grants access to for the first time.
                   default: true
                 allowOutdated:
                   type: boolean
@@ -5696,7 +5742,7 @@ paths:
                   warnings:
                     type: array
                     items: {type: string}
-                    description: The hosts that get no access until an admin approves them.
+                    description: The hosts that have no access until an admin approves them.
                   applied:
                     type: array
                     items:
@@ -5710,14 +5756,15 @@ paths:
                           items: {type: string}
                           description: Labels with which the policy would select a container, as `key=value`. `VALUE` stands for any value.
                       required: [namespace, name, selected, labels]
-                  changed: {type: boolean, description: "False: it was already so."}
+                  changed: {type: boolean, description: False if nothing needed to change.}
                 required: [applied, changed]
         default:
           description: Failure, POLICY_INVALID, HOSTS_OUTDATED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/plan:
     post:
-      summary: List the recorded connections of all hosts that some operations would deny or allow. Runs none of them
+      summary: List the recorded connections on all hosts that the given operations would deny or allow, without running the
+        operations
       requestBody:
         required: true
         content:
@@ -5735,7 +5782,7 @@ paths:
                         minLength: 1
                         maxLength: 4096
                         description: An operation of this API, such as `POST /v1/policy/objects`.
-                      request: {description: "Its request, including the parameters of its path."}
+                      request: {description: "Its request, including its path parameters."}
                     required: [route, request]
                   description: The operations, in the order in which they would run on this host.
               required: [operations]
@@ -5757,16 +5804,16 @@ paths:
                         state:
                           enum: [answered, silent, off, refused]
                           type: string
-                          description: "silent: the host is down, or its answer did not arrive whole; off: it counts no flows; refused: only an
+                          description: "silent: the host is down, or its response was incomplete; off: flow counting is disabled; refused: only an
                             admin may read another host's flows. In these cases the other fields are empty."
                         watchedMs:
                           type: integer
-                          description: The time that the record covers, at most a week. Times in which the router did not count are not part of
-                            it.
+                          description: The period that the record covers, at most a week. Periods in which the router was not counting flows are
+                            excluded.
                         incomplete:
                           type: array
                           items: {type: string}
-                          description: Why connections may be missing, a sentence for each reason. Empty if none is missing.
+                          description: Why connections may be missing, one sentence per reason. Empty if none is missing.
                       required: [id, name, state, watchedMs, incomplete]
                     description: The hosts that were asked for their records, this host first.
                   recorded:
@@ -5783,13 +5830,13 @@ paths:
                             type:
                               enum: [container, host, route, name, internet]
                               type: string
-                              description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
-                                address without a name; name: an outside address that the client got for a DNS name, or
-                                the name in a query; internet: a public address without a name, or all visitors of a
-                                published port."
+                              description: "container: a container or pod; route: an address in a routed network or behind a LAN port, or another
+                                private address without a name; name: an outside address that the client resolved for a
+                                DNS name, or the name in a query; internet: a public address without a name, or all
+                                external clients of a published port."
                             address:
                               anyOf: [{type: string}, {type: "null"}]
-                              description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                              description: The address of this end of the flow; the latest one, if it had several. Null for external clients of a
                                 published port, and for the name in a query.
                             name:
                               anyOf: [{type: string}, {type: "null"}]
@@ -5802,13 +5849,13 @@ paths:
                             type:
                               enum: [container, host, route, name, internet]
                               type: string
-                              description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
-                                address without a name; name: an outside address that the client got for a DNS name, or
-                                the name in a query; internet: a public address without a name, or all visitors of a
-                                published port."
+                              description: "container: a container or pod; route: an address in a routed network or behind a LAN port, or another
+                                private address without a name; name: an outside address that the client resolved for a
+                                DNS name, or the name in a query; internet: a public address without a name, or all
+                                external clients of a published port."
                             address:
                               anyOf: [{type: string}, {type: "null"}]
-                              description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                              description: The address of this end of the flow; the latest one, if it had several. Null for external clients of a
                                 published port, and for the name in a query.
                             name:
                               anyOf: [{type: string}, {type: "null"}]
@@ -5820,8 +5867,8 @@ paths:
                         lastMs: {type: number, description: Milliseconds since the connection's last packet.}
                         partly:
                           type: boolean
-                          description: The client stands for all visitors of a published port, and only some of their possible addresses are
-                            concerned.
+                          description: The client represents all external clients of a published port, and only some of their possible addresses
+                            are affected.
                         reason:
                           enum:
                             [
@@ -5850,13 +5897,13 @@ paths:
                           type: string
                           description: "A code of `POST /v1/decisions`: why the connection is denied or its verdict is unknown. For a connection
                             that becomes allowed, why it was denied."
-                        sentence: {type: string, description: The reason in words.}
+                        sentence: {type: string, description: A human-readable reason.}
                         policies:
                           type: array
                           items: {type: string}
                           description: The policies that deny the connection, or that denied it if it becomes allowed.
                       required: [from, to, protocol, port, lastMs, partly, reason, sentence, policies]
-                    description: The connections that have worked, and that the change denies.
+                    description: Previously successful connections that the change would deny.
                   allowed:
                     type: array
                     items:
@@ -5868,13 +5915,13 @@ paths:
                             type:
                               enum: [container, host, route, name, internet]
                               type: string
-                              description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
-                                address without a name; name: an outside address that the client got for a DNS name, or
-                                the name in a query; internet: a public address without a name, or all visitors of a
-                                published port."
+                              description: "container: a container or pod; route: an address in a routed network or behind a LAN port, or another
+                                private address without a name; name: an outside address that the client resolved for a
+                                DNS name, or the name in a query; internet: a public address without a name, or all
+                                external clients of a published port."
                             address:
                               anyOf: [{type: string}, {type: "null"}]
-                              description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                              description: The address of this end of the flow; the latest one, if it had several. Null for external clients of a
                                 published port, and for the name in a query.
                             name:
                               anyOf: [{type: string}, {type: "null"}]
@@ -5887,13 +5934,13 @@ paths:
                             type:
                               enum: [container, host, route, name, internet]
                               type: string
-                              description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
-                                address without a name; name: an outside address that the client got for a DNS name, or
-                                the name in a query; internet: a public address without a name, or all visitors of a
-                                published port."
+                              description: "container: a container or pod; route: an address in a routed network or behind a LAN port, or another
+                                private address without a name; name: an outside address that the client resolved for a
+                                DNS name, or the name in a query; internet: a public address without a name, or all
+                                external clients of a published port."
                             address:
                               anyOf: [{type: string}, {type: "null"}]
-                              description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                              description: The address of this end of the flow; the latest one, if it had several. Null for external clients of a
                                 published port, and for the name in a query.
                             name:
                               anyOf: [{type: string}, {type: "null"}]
@@ -5905,8 +5952,8 @@ paths:
                         lastMs: {type: number, description: Milliseconds since the connection's last packet.}
                         partly:
                           type: boolean
-                          description: The client stands for all visitors of a published port, and only some of their possible addresses are
-                            concerned.
+                          description: The client represents all external clients of a published port, and only some of their possible addresses
+                            are affected.
                         reason:
                           enum:
                             [
@@ -5935,13 +5982,13 @@ paths:
                           type: string
                           description: "A code of `POST /v1/decisions`: why the connection is denied or its verdict is unknown. For a connection
                             that becomes allowed, why it was denied."
-                        sentence: {type: string, description: The reason in words.}
+                        sentence: {type: string, description: A human-readable reason.}
                         policies:
                           type: array
                           items: {type: string}
                           description: The policies that deny the connection, or that denied it if it becomes allowed.
                       required: [from, to, protocol, port, lastMs, partly, reason, sentence, policies]
-                    description: The connections and attempts that are denied now, and that the change allows.
+                    description: Currently denied connections and attempts that the change would allow.
                   unknown:
                     type: array
                     items:
@@ -5953,13 +6000,13 @@ paths:
                             type:
                               enum: [container, host, route, name, internet]
                               type: string
-                              description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
-                                address without a name; name: an outside address that the client got for a DNS name, or
-                                the name in a query; internet: a public address without a name, or all visitors of a
-                                published port."
+                              description: "container: a container or pod; route: an address in a routed network or behind a LAN port, or another
+                                private address without a name; name: an outside address that the client resolved for a
+                                DNS name, or the name in a query; internet: a public address without a name, or all
+                                external clients of a published port."
                             address:
                               anyOf: [{type: string}, {type: "null"}]
-                              description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                              description: The address of this end of the flow; the latest one, if it had several. Null for external clients of a
                                 published port, and for the name in a query.
                             name:
                               anyOf: [{type: string}, {type: "null"}]
@@ -5972,13 +6019,13 @@ paths:
                             type:
                               enum: [container, host, route, name, internet]
                               type: string
-                              description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
-                                address without a name; name: an outside address that the client got for a DNS name, or
-                                the name in a query; internet: a public address without a name, or all visitors of a
-                                published port."
+                              description: "container: a container or pod; route: an address in a routed network or behind a LAN port, or another
+                                private address without a name; name: an outside address that the client resolved for a
+                                DNS name, or the name in a query; internet: a public address without a name, or all
+                                external clients of a published port."
                             address:
                               anyOf: [{type: string}, {type: "null"}]
-                              description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                              description: The address of this end of the flow; the latest one, if it had several. Null for external clients of a
                                 published port, and for the name in a query.
                             name:
                               anyOf: [{type: string}, {type: "null"}]
@@ -5990,8 +6037,8 @@ paths:
                         lastMs: {type: number, description: Milliseconds since the connection's last packet.}
                         partly:
                           type: boolean
-                          description: The client stands for all visitors of a published port, and only some of their possible addresses are
-                            concerned.
+                          description: The client represents all external clients of a published port, and only some of their possible addresses
+                            are affected.
                         reason:
                           enum:
                             [
@@ -6020,7 +6067,7 @@ paths:
                           type: string
                           description: "A code of `POST /v1/decisions`: why the connection is denied or its verdict is unknown. For a connection
                             that becomes allowed, why it was denied."
-                        sentence: {type: string, description: The reason in words.}
+                        sentence: {type: string, description: A human-readable reason.}
                         policies:
                           type: array
                           items: {type: string}
@@ -6038,13 +6085,13 @@ paths:
                             type:
                               enum: [container, host, route, name, internet]
                               type: string
-                              description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
-                                address without a name; name: an outside address that the client got for a DNS name, or
-                                the name in a query; internet: a public address without a name, or all visitors of a
-                                published port."
+                              description: "container: a container or pod; route: an address in a routed network or behind a LAN port, or another
+                                private address without a name; name: an outside address that the client resolved for a
+                                DNS name, or the name in a query; internet: a public address without a name, or all
+                                external clients of a published port."
                             address:
                               anyOf: [{type: string}, {type: "null"}]
-                              description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                              description: The address of this end of the flow; the latest one, if it had several. Null for external clients of a
                                 published port, and for the name in a query.
                             name:
                               anyOf: [{type: string}, {type: "null"}]
@@ -6057,13 +6104,13 @@ paths:
                             type:
                               enum: [container, host, route, name, internet]
                               type: string
-                              description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
-                                address without a name; name: an outside address that the client got for a DNS name, or
-                                the name in a query; internet: a public address without a name, or all visitors of a
-                                published port."
+                              description: "container: a container or pod; route: an address in a routed network or behind a LAN port, or another
+                                private address without a name; name: an outside address that the client resolved for a
+                                DNS name, or the name in a query; internet: a public address without a name, or all
+                                external clients of a published port."
                             address:
                               anyOf: [{type: string}, {type: "null"}]
-                              description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                              description: The address of this end of the flow; the latest one, if it had several. Null for external clients of a
                                 published port, and for the name in a query.
                             name:
                               anyOf: [{type: string}, {type: "null"}]
@@ -6075,8 +6122,8 @@ paths:
                         lastMs: {type: number, description: Milliseconds since the connection's last packet.}
                         partly:
                           type: boolean
-                          description: The client stands for all visitors of a published port, and only some of their possible addresses are
-                            concerned.
+                          description: The client represents all external clients of a published port, and only some of their possible addresses
+                            are affected.
                         reason:
                           enum:
                             [
@@ -6105,17 +6152,17 @@ paths:
                           type: string
                           description: "A code of `POST /v1/decisions`: why the connection is denied or its verdict is unknown. For a connection
                             that becomes allowed, why it was denied."
-                        sentence: {type: string, description: The reason in words.}
+                        sentence: {type: string, description: A human-readable reason.}
                         policies:
                           type: array
                           items: {type: string}
                           description: The policies that deny the connection, or that denied it if it becomes allowed.
                       required: [from, to, protocol, port, lastMs, partly, reason, sentence, policies]
-                    description: The connections that have worked, but are denied with or without the change.
+                    description: Previously successful connections that are denied with or without the change.
                   unchecked:
                     type: array
                     items: {type: integer}
-                    description: The positions of the operations whose effect cannot be predicted, from 0.
+                    description: The zero-based indexes of the operations whose effect cannot be predicted.
                 required: [hosts, recorded, denied, allowed, unknown, stillDenied, unchecked]
         default:
           description: Failure, POLICY_INVALID, PEER_UNKNOWN, PEER_AMBIGUOUS
@@ -6169,12 +6216,12 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/policy/suggestion:
     get:
-      summary: Suggest policies that permit the recorded connections of all hosts, and no others
+      summary: Suggest policies that allow the recorded connections on all hosts, and no others
       parameters:
         - name: namespace
           in: query
           required: false
-          description: "Only the services of this namespace get policies. Default: all."
+          description: Suggest policies only for services in this namespace. Defaults to all namespaces.
           schema: {type: string, minLength: 1, maxLength: 4096}
       responses:
         "200":
@@ -6194,22 +6241,22 @@ paths:
                         state:
                           enum: [answered, silent, off, refused]
                           type: string
-                          description: "silent: the host is down, or its answer did not arrive whole; off: it counts no flows; refused: only an
+                          description: "silent: the host is down, or its response was incomplete; off: flow counting is disabled; refused: only an
                             admin may read another host's flows. In these cases the other fields are empty."
                         watchedMs:
                           type: integer
-                          description: The time that the record covers, at most a week. Times in which the router did not count are not part of
-                            it.
+                          description: The period that the record covers, at most a week. Periods in which the router was not counting flows are
+                            excluded.
                         incomplete:
                           type: array
                           items: {type: string}
-                          description: Why connections may be missing, a sentence for each reason. Empty if none is missing.
+                          description: Why connections may be missing, one sentence per reason. Empty if none is missing.
                       required: [id, name, state, watchedMs, incomplete]
                     description: The hosts that were asked for their records, this host first.
                   cluster:
                     anyOf: [{type: string}, {type: "null"}]
-                    description: "The policies are for the pods of this cluster, and kubectl applies them. Empty: the cluster has no name.
-                      Null: they are for containers."
+                    description: The cluster whose pods the policies are for; apply them with kubectl. Empty if the cluster has no name.
+                      Null if the policies are for containers.
                   services:
                     type: array
                     items:
@@ -6234,10 +6281,10 @@ paths:
                         names:
                           type: array
                           items: {type: string}
-                          description: The outside DNS names to which it connected.
+                          description: The external DNS names to which it connected.
                         egressLabel:
                           anyOf: [{type: string}, {type: "null"}]
-                          description: The suggested value of the label `weave.egress`. Null if the service used no DNS name, is a pod, or has
+                          description: The suggested value of the `weave.egress` label. Null if the service used no DNS name, is a pod, or has
                             peers that the label cannot list.
                         omitted:
                           type: array
@@ -6245,23 +6292,23 @@ paths:
                             type: object
                             properties:
                               direction: {enum: [ingress, egress], type: string}
-                              peer: {type: string, description: "A description of the connection's other end, for people."}
+                              peer: {type: string, description: A human-readable description of the connection's other end.}
                               protocol: {type: string, description: "The protocol, as in `FlowView`."}
                               port: {anyOf: [{type: integer}, {type: "null"}]}
                               reason:
                                 enum: [denied, unanswered, no-port, no-label, no-identity, too-many, existing-policy]
                                 type: string
-                                description: "denied: a policy refused it; unanswered: the server never replied; no-port: a rule cannot name the
-                                  protocol; no-label: no selector tells the peer from other containers; no-identity:
-                                  policies do not know the peer's address as a container's; too-many: the policy has no
-                                  room for it; existing-policy: a rule for it could allow something that an existing
-                                  policy denies."
+                                description: "denied: a policy denied it; unanswered: the server never replied; no-port: a rule cannot name the
+                                  protocol; no-label: no selector distinguishes the peer from other containers;
+                                  no-identity: policies do not recognize the peer's address as a container address;
+                                  too-many: the policy has no room for it; existing-policy: a rule for it could allow
+                                  something that an existing policy denies."
                             required: [direction, peer, protocol, port, reason]
-                          description: Recorded flows that the manifests do not permit.
+                          description: Recorded flows that the manifests do not allow.
                         limitedBy:
                           type: array
                           items: {type: string}
-                          description: The existing policies because of which a rule was narrowed or left out.
+                          description: The existing policies that caused a rule to be narrowed or omitted.
                       required: [namespace, name, hosts, manifests, blocks, names, egressLabel, omitted, limitedBy]
                   unlabelled:
                     type: array
@@ -6270,18 +6317,18 @@ paths:
                   otherClusters:
                     type: array
                     items: {type: string}
-                    description: The clusters whose pods get no policy, because one file is for one policy domain.
+                    description: The clusters whose pods get no policy, because a file can cover only one policy domain.
                   otherPolicies:
                     type: array
                     items: {type: string}
-                    description: The policies in force that also select these containers, and are not replaced.
+                    description: The enforced policies that also select these containers and are not replaced.
                 required: [hosts, cluster, services, unlabelled, otherClusters, otherPolicies]
         default:
           description: Failure, POLICY_NAMESPACE_UNKNOWN, HOSTS_OUTDATED
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/policy/objects/{namespace}/{name}:
     delete:
-      summary: Delete a policy on all hosts of the mesh
+      summary: Delete a policy on all hosts in the mesh
       parameters:
         - name: namespace
           in: path
@@ -6298,14 +6345,14 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, POLICY_UNKNOWN, POLICY_OF_KUBERNETES
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/policy/cluster-policies/{name}:
     delete:
-      summary: Delete a ClusterNetworkPolicy on all hosts of the mesh
+      summary: Delete a ClusterNetworkPolicy on all hosts in the mesh
       parameters:
         - name: name
           in: path
@@ -6318,14 +6365,14 @@ paths:
             application/json:
               schema:
                 type: object
-                properties: {changed: {type: boolean, description: "False: it was already so."}}
+                properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
           description: Failure, POLICY_UNKNOWN, POLICY_OF_KUBERNETES
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/policy/kubernetes:
     put:
-      summary: Replace all objects that policies depend on. They are in force when the router answers
+      summary: Replace all objects that policies depend on. They are enforced by the time the router responds
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/PolicyObjectsRequest"}}}
@@ -6350,7 +6397,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/cni:
     post:
-      summary: Serve a call of a CNI plugin
+      summary: Handle a call from a CNI plugin
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/CniRequest"}}}
@@ -6361,17 +6408,17 @@ paths:
         "202":
           description: The plugin must run the program `weave-run` (a header) with CNI_COMMAND `weave-command`, CNI_CONTAINERID
             `weave-container` and CNI_IFNAME `weave-interface`, with this body as its input. Then it repeats the
-            request, with the result as `delegated` and the header `weave-carried` as `carried`.
+            request, with the result as `delegated` and the `weave-carried` header as `carried`.
           content: {application/json: {schema: {type: object, properties: {}, required: []}}}
         "422":
-          description: The call failed; the body is the error of the CNI specification.
+          description: The call failed; the body is an error in the format of the CNI specification.
           content: {application/json: {schema: {$ref: "#/components/schemas/CniError"}}}
         default:
           description: Failure
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/netavark:
     post:
-      summary: Serve a call of podman's network plugin, as netavark's plugin API 1.0.0 describes it
+      summary: Handle a call from the podman network plugin, as defined by netavark plugin API 1.0.0
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/NetavarkRequest"}}}
@@ -6388,7 +6435,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /{call}:
     post:
-      summary: Serve a call of Docker's remote driver protocol, such as NetworkDriver.Join
+      summary: Handle a Docker remote driver call, such as NetworkDriver.Join
       parameters:
         - name: call
           in: path
@@ -6414,7 +6461,7 @@ components:
         title: {type: string}
         status: {type: integer}
         detail: {type: string, description: "What failed, and what to do."}
-        code: {type: string, description: Stable. `error.ts` has the meanings.}
+        code: {type: string, description: A stable error code. See `error.ts` for the meanings.}
         facts: {type: object}
     AddedName:
       type: object
@@ -6422,7 +6469,7 @@ components:
         name: {type: string, description: Such as `db.weave.internal`.}
         network:
           type: string
-          description: "The separate network whose containers find the name. Absent: the default network."
+          description: The separate network whose containers can resolve the name. Absent for the default network.
         addresses:
           type: array
           items: {type: string}
@@ -6432,9 +6479,7 @@ components:
           propertyNames: {type: string}
           additionalProperties: {type: integer}
           description: The port of each service. Keys have the form `_http._tcp`.
-        alias:
-          type: boolean
-          description: The name is an alias of the container. Reverse look-ups leave it out.
+        alias: {type: boolean, description: The name is an alias of the container. Reverse lookups omit it.}
         unhealthy:
           type: boolean
           description: The container's health check has not passed. Its addresses are used only if no healthy container has the
@@ -6489,34 +6534,35 @@ components:
           type: array
           items: {type: string, minLength: 1, maxLength: 4096}
           maxItems: 1000
-          description: "Further source addresses that the container may use: `10.2.9.1`, `10.2.9.0/24`, `fd00::/64` or a MAC
-            address. Absent: no change."
+          description: "Additional source addresses that the container may use: `10.2.9.1`, `10.2.9.0/24`, `fd00::/64` or a MAC
+            address. If absent, the list is unchanged."
         services:
           type: array
           items: {type: string, minLength: 1, maxLength: 4096}
           maxItems: 1000
-          description: "The services of which the container is a replica, such as `web`. Absent: no change."
+          description: The services of which the container is a replica, such as `web`. If absent, the list is unchanged.
         routes:
           type: array
           items: {type: string, minLength: 1, maxLength: 4096}
           maxItems: 1000
-          description: "Networks that the container reaches by announced routes: `192.168.5.0/24` or `default`. Absent: no change."
+          description: "Networks that the container reaches through announced routes: `192.168.5.0/24` or `default`. If absent,
+            the list is unchanged."
         namespace:
           type: string
           minLength: 1
           maxLength: 4096
-          description: The namespace for policies. If absent, it stays as it is, initially `default`.
+          description: The namespace for policies, initially `default`. If absent, it is unchanged.
         labels:
           type: object
           additionalProperties: {type: string}
-          description: Labels for policies, in addition to those in Docker or podman. Policies ignore a container of another
-            runtime if it has no labels. If absent, the labels do not change. Weave's own labels, such as
-            `weave.egress`, are rejected.
+          description: Labels for policies, in addition to those in Docker or podman. Policies ignore unlabelled containers from
+            other runtimes. If absent, the labels do not change. Weave's own labels, such as `weave.egress`, are
+            rejected.
         names:
           type: array
           items: {type: string, minLength: 1, maxLength: 4096}
           maxItems: 1000
-          description: DNS names. If absent, the container's name in its runtime is used. If empty, it gets none.
+          description: DNS names. If absent, the container's name in its runtime is used. If empty, the container has no DNS names.
       required: [container]
     AttachedView:
       type: object
@@ -6529,8 +6575,8 @@ components:
           description: The name of the container's network. Absent for the default network.
         hostInterface:
           anyOf: [{type: string}, {type: "null"}]
-          description: The host's end of the interface. Null if the interface is gone.
-        closed: {type: boolean, description: No packet passes until the container's labels are known.}
+          description: The host's end of the interface. Null if the interface no longer exists.
+        closed: {type: boolean, description: All traffic is blocked until the container's labels are known.}
         allowlists:
           type: array
           items:
@@ -6539,13 +6585,16 @@ components:
               scope:
                 enum: [container, host, mesh]
                 type: string
-                description: "`container`: one container's own list. `host`: a network's list on this host. `mesh`: a network's list on
-                  all hosts, which an admin has signed."
+                description: "`container`: the allowlist of a single container. `host`: a network's allowlist on this host. `mesh`: a
+                  network's allowlist on all hosts, signed by an admin."
               name: {type: string, description: The name of the container or of the network.}
             required: [scope, name]
           description: The egress allowlists that restrict the container.
         mac: {anyOf: [{type: string}, {type: "null"}]}
-        addresses: {type: array, items: {type: string}, description: "With the prefix length: `10.32.0.1/13`."}
+        addresses:
+          type: array
+          items: {type: string}
+          description: Addresses with a prefix length, such as `10.32.0.1/13`.
         ipv6: {type: array, items: {type: string}}
         warnings: {type: array, items: {type: string}}
       required: [id, interface, hostInterface, mac, addresses, ipv6, warnings]
@@ -6570,18 +6619,18 @@ components:
         config: {type: string, description: The network configuration from standard input.}
         namespace:
           type: string
-          description: A path below /proc at which the plugin holds the container's network namespace open. A router that cannot
-            see the runtime's files uses it.
+          description: A path under /proc at which the plugin holds the container's network namespace open. The router uses it if
+            it cannot access the runtime's files.
         namespaceIdentity:
           type: string
           description: The namespace's device and inode numbers. The router checks them, because the process id in the path may
-            denote another process in its PID namespace.
+            refer to a different process in its PID namespace.
         delegated:
           type: object
           properties: {command: {type: string}, status: {type: integer}, output: {type: string}}
           required: [command, status, output]
-          description: The result of the plugin that the last answer (202) asked to run.
-        carried: {type: string, description: The value of the header `weave-carried` in the last answer.}
+          description: The result of running the plugin that the last (202) response requested.
+        carried: {type: string, description: The value of the `weave-carried` header in the last response.}
       required: [plugin, command, containerId, netns, interface, arguments, path, config]
     CniResult:
       type: object
@@ -6607,17 +6656,19 @@ components:
           enum: [connecting, pending, established, retrying, failed, stale, not-needed]
           type: string
           description: "pending: not yet accepted by both hosts; retrying: the last attempt failed; failed: needs an operator;
-            stale: gone, while the peer's datapath answers; not-needed: the target has no free connection, and other
-            hosts lead to it."
+            stale: disconnected, but the peer's datapath is responding; not-needed: the target has no free connection,
+            and it is reachable through other hosts."
         id: {anyOf: [{type: string}, {type: "null"}]}
         name: {anyOf: [{type: string}, {type: "null"}]}
         oneWay:
           type: boolean
-          description: "Connections can be opened in one direction only: from this host if `outbound` is true, and else from the
+          description: "Connections can be opened in one direction only: from this host if `outbound` is true, otherwise from the
             peer."
         translated: {type: boolean, description: "The host that dialled is behind a NAT, which explains `oneWay`."}
         clockAheadMs: {anyOf: [{type: integer}, {type: "null"}], description: The peer's clock minus this host's.}
-        reason: {type: string, description: "Why the connection failed or was refused; empty: no reason known."}
+        reason:
+          type: string
+          description: Why the connection failed or was rejected. Empty if the reason is unknown.
         reasonCode:
           anyOf: [{type: string}, {type: "null"}]
           description: The code of `reason`, such as `self` or `unreachable`; null without a reason.
@@ -6653,8 +6704,8 @@ components:
           description: The name of the container's network. Absent for the default network.
         hostInterface:
           anyOf: [{type: string}, {type: "null"}]
-          description: The host's end of the interface. Null if the interface is gone.
-        closed: {type: boolean, description: No packet passes until the container's labels are known.}
+          description: The host's end of the interface. Null if the interface no longer exists.
+        closed: {type: boolean, description: All traffic is blocked until the container's labels are known.}
         allowlists:
           type: array
           items:
@@ -6663,13 +6714,16 @@ components:
               scope:
                 enum: [container, host, mesh]
                 type: string
-                description: "`container`: one container's own list. `host`: a network's list on this host. `mesh`: a network's list on
-                  all hosts, which an admin has signed."
+                description: "`container`: the allowlist of a single container. `host`: a network's allowlist on this host. `mesh`: a
+                  network's allowlist on all hosts, signed by an admin."
               name: {type: string, description: The name of the container or of the network.}
             required: [scope, name]
           description: The egress allowlists that restrict the container.
         mac: {anyOf: [{type: string}, {type: "null"}]}
-        addresses: {type: array, items: {type: string}, description: "With the prefix length: `10.32.0.1/13`."}
+        addresses:
+          type: array
+          items: {type: string}
+          description: Addresses with a prefix length, such as `10.32.0.1/13`.
         ipv6: {type: array, items: {type: string}}
       required: [id, interface, hostInterface, mac, addresses, ipv6]
     DatapathPeerView:
@@ -6682,16 +6736,16 @@ components:
           type: string
           description: "As in `PathView`; idle: the first packet opens a path; none: no path works."
         via: {anyOf: [{type: string}, {type: "null"}], description: The relay.}
-        why: {type: string, description: The reason for the path.}
+        why: {type: string, description: Why this path was chosen.}
         suite:
           anyOf: [{type: string}, {type: "null"}]
           description: "The cipher of the session; null: there is no session."
         refusal:
           anyOf: [{enum: [no-common-suite], type: string}, {type: "null"}]
-          description: Why the hosts cannot agree on a session.
+          description: Why the hosts cannot negotiate a session.
         mtu:
           anyOf: [{type: integer}, {type: "null"}]
-          description: Bytes of the largest datagram to the peer or its relay, with its IP header.
+          description: The size in bytes of the largest datagram to the peer or its relay, including its IP header.
         mtuState:
           anyOf: [{type: string}, {type: "null"}]
           description: "The state of path MTU discovery: `base` (not probed yet, 1,280 bytes), `searching` or `complete`."
@@ -6702,7 +6756,7 @@ components:
         candidates:
           type: array
           items: {$ref: "#/components/schemas/PathView"}
-          description: "All paths: the fast one, the direct ones, and those through relays."
+          description: "All paths: the fast path, direct paths and relayed paths."
         framesIn: {type: integer}
         framesOut: {type: integer}
         bytesIn: {type: integer}
@@ -6711,7 +6765,7 @@ components:
         relayedBytes: {type: integer}
         relayedForBytes: {type: integer, description: Bytes that this host relayed for the peer.}
         probes: {type: integer, description: Heartbeats that probed the direct path.}
-        probesLost: {type: integer, description: Probes without an answer when the next one was due.}
+        probesLost: {type: integer, description: Probes that were still unanswered when the next one was due.}
         drops:
           type: object
           propertyNames: {type: string}
@@ -6719,8 +6773,7 @@ components:
           description: Dropped packets from or to the peer, by reason.
         fast:
           anyOf: [{$ref: "#/components/schemas/FastTrafficView"}, {type: "null"}]
-          description: The traffic on the kernel's fast path, which the other counters leave out. Null if the kernel carries
-            nothing.
+          description: The traffic on the kernel's fast path, which the other counters exclude. Null if the kernel carries nothing.
       required:
         [
           id,
@@ -6752,7 +6805,7 @@ components:
       properties:
         running: {type: boolean}
         pid: {anyOf: [{type: integer}, {type: "null"}]}
-        starts: {type: integer, description: How often this router started the process.}
+        starts: {type: integer, description: How many times this router has started the process.}
         macs: {type: integer}
         drops:
           type: object
@@ -6766,12 +6819,12 @@ components:
             xdpInterfaces: {type: array, items: {type: string}, description: The interfaces that run the XDP program.}
             problem:
               anyOf: [{type: string}, {type: "null"}]
-              description: Why the filter, or its XDP program, does not run.
+              description: Why the filter, or its XDP program, is not running.
             flooded:
               type: array
               items: {type: string}
-              description: This host's addresses that strangers flooded within the last ten seconds.
-            dropped: {type: integer, description: Strangers' packets that the filter dropped.}
+              description: This host's addresses that unknown senders flooded within the last ten seconds.
+            dropped: {type: integer, description: Packets from unknown senders that the filter dropped.}
           required: [mode, xdpInterfaces, problem, flooded, dropped]
         suites:
           type: array
@@ -6779,10 +6832,10 @@ components:
           description: The ciphers that this host accepts, best first.
         cryptoLibrary:
           anyOf: [{type: string}, {type: "null"}]
-          description: "The library for AES-256-GCM and ChaCha20-Poly1305: BoringSSL or OpenSSL; null: the process does not run."
+          description: "The library for AES-256-GCM and ChaCha20-Poly1305: BoringSSL or OpenSSL; null: the process is not running."
         relayKbits:
           anyOf: [{type: integer}, {type: "null"}]
-          description: "The limit for relayed traffic, in kilobits a second; 0: no relaying; null: no limit."
+          description: "The limit for relayed traffic, in kilobits per second; 0: no relaying; null: no limit."
         totals: {type: object, propertyNames: {type: string}, additionalProperties: {type: number}}
         peers: {type: array, items: {$ref: "#/components/schemas/DatapathPeerView"}}
       required: [running, pid, starts, macs, drops, floodFilter, suites, cryptoLibrary, relayKbits, totals, peers]
@@ -6806,12 +6859,12 @@ components:
       properties:
         id: {type: string}
         interface: {type: string}
-        released: {type: array, items: {type: string}, description: The addresses that are free now.}
+        released: {type: array, items: {type: string}, description: The addresses that were released.}
       required: [id, interface, released]
     EventView:
       type: object
       properties:
-        time: {type: integer, description: Milliseconds since 1970.}
+        time: {type: integer, description: Unix time in milliseconds.}
         level: {enum: [debug, info, warn, error], type: string}
         name: {type: string, description: "The event's name as in the log, such as `connection-up`."}
         facts:
@@ -6826,16 +6879,16 @@ components:
           type: string
           minLength: 1
           maxLength: 4096
-          description: An address of the mesh, or a host by name, id, or the beginning of its key.
+          description: A mesh address, or a host name, id or key prefix.
       required: [about]
     ExplainView:
       type: object
       properties:
-        sentence: {type: string, description: The answer in a sentence.}
+        sentence: {type: string, description: A one-sentence summary.}
         todo:
           type: array
           items: {type: string}
-          description: What an operator should do, a sentence each.
+          description: Suggested actions for an operator, one sentence each.
         address:
           anyOf:
             - type: object
@@ -6851,7 +6904,7 @@ components:
                       properties: {id: {type: string}, interface: {type: string}}
                       required: [id, interface]
                     - {type: "null"}
-                  description: The container of this host that has the address.
+                  description: The container on this host that has the address.
                 reportedUsedBy:
                   type: array
                   items:
@@ -6868,7 +6921,7 @@ components:
                       name: {type: string}
                       self: {type: boolean}
                       range: {type: string, description: Such as `10.32.0.0-10.35.255.255`.}
-                      origin: {type: string, description: "How the host got the range, as a sentence."}
+                      origin: {type: string, description: A sentence that explains how the host acquired the range.}
                     required: [id, name, self, range, origin]
                   description: The hosts that claim to own the address. If several do, no host allocates it.
               required: [address, inRange, state, container, reportedUsedBy, claims]
@@ -6907,7 +6960,7 @@ components:
           type: string
           minLength: 1
           maxLength: 4096
-          description: The DNS name of the addresses. If absent, they keep their name, or else get the host's name.
+          description: The DNS name of the addresses. If absent, they keep their current name, which defaults to the host's name.
         from:
           type: array
           items: {type: string, minLength: 1, maxLength: 4096}
@@ -6936,7 +6989,7 @@ components:
       properties:
         bytesIn:
           anyOf: [{type: integer}, {type: "null"}]
-          description: Bytes received since the two hosts last agreed on the fast path.
+          description: Bytes received since the two hosts last negotiated the fast path.
         bytesOut: {anyOf: [{type: integer}, {type: "null"}]}
         probes: {type: integer}
         probesLost: {type: integer}
@@ -6948,12 +7001,12 @@ components:
         type:
           enum: [container, host, route, name, internet]
           type: string
-          description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
-            address without a name; name: an outside address that the client got for a DNS name, or the name in a query;
-            internet: a public address without a name, or all visitors of a published port."
+          description: "container: a container or pod; route: an address in a routed network or behind a LAN port, or another
+            private address without a name; name: an outside address that the client resolved for a DNS name, or the
+            name in a query; internet: a public address without a name, or all external clients of a published port."
         address:
           anyOf: [{type: string}, {type: "null"}]
-          description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+          description: The address of this end of the flow; the latest one, if it had several. Null for external clients of a
             published port, and for the name in a query.
         name:
           anyOf: [{type: string}, {type: "null"}]
@@ -6965,7 +7018,7 @@ components:
         services:
           type: array
           items: {type: string}
-          description: "For the end `to`: the services of which it is a replica. The client may have used a service address or the
+          description: "For the `to` end: the services of which it is a replica. The client may have used a service address or the
             replica's own. Absent on the map."
         networks:
           type: array
@@ -7007,15 +7060,16 @@ components:
         state:
           enum: [answered, silent, off, refused]
           type: string
-          description: "silent: the host is down, or its answer did not arrive whole; off: it counts no flows; refused: only an
+          description: "silent: the host is down, or its response was incomplete; off: flow counting is disabled; refused: only an
             admin may read another host's flows. In these cases the other fields are empty."
         watchedMs:
           type: integer
-          description: The time that the record covers, at most a week. Times in which the router did not count are not part of it.
+          description: The period that the record covers, at most a week. Periods in which the router was not counting flows are
+            excluded.
         incomplete:
           type: array
           items: {type: string}
-          description: Why connections may be missing, a sentence for each reason. Empty if none is missing.
+          description: Why connections may be missing, one sentence per reason. Empty if none is missing.
         flows:
           type: array
           items:
@@ -7027,12 +7081,13 @@ components:
                   type:
                     enum: [container, host, route, name, internet]
                     type: string
-                    description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
-                      address without a name; name: an outside address that the client got for a DNS name, or the name
-                      in a query; internet: a public address without a name, or all visitors of a published port."
+                    description: "container: a container or pod; route: an address in a routed network or behind a LAN port, or another
+                      private address without a name; name: an outside address that the client resolved for a DNS name,
+                      or the name in a query; internet: a public address without a name, or all external clients of a
+                      published port."
                   address:
                     anyOf: [{type: string}, {type: "null"}]
-                    description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                    description: The address of this end of the flow; the latest one, if it had several. Null for external clients of a
                       published port, and for the name in a query.
                   name:
                     anyOf: [{type: string}, {type: "null"}]
@@ -7044,7 +7099,7 @@ components:
                   services:
                     type: array
                     items: {type: string}
-                    description: "For the end `to`: the services of which it is a replica. The client may have used a service address or the
+                    description: "For the `to` end: the services of which it is a replica. The client may have used a service address or the
                       replica's own. Absent on the map."
                   networks:
                     type: array
@@ -7083,17 +7138,17 @@ components:
               protocol:
                 type: string
                 description: "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that an allowlist denied,
-                  or in the week's record also a name that was resolved."
+                  or, in the weekly record, a name that was resolved."
               port:
                 anyOf: [{type: integer}, {type: "null"}]
-                description: The destination port, at the end `to`.
+                description: The destination port, at the `to` end.
               firstMs: {type: number, description: "Milliseconds since the flow's first packet, rounded to a minute."}
               lastMs: {type: number}
               verdict:
                 enum: [allowed, denied, unknown]
                 type: string
-                description: "The verdict when the flow began. A flow that got an answer is `allowed`. `unknown`: it got none, and only
-                  another host can tell whether it passed."
+                description: The verdict when the flow began. A flow that received a reply is `allowed`. `unknown` means that it
+                  received no reply, and only another host can tell whether it was allowed.
               reason:
                 enum:
                   [
@@ -7132,11 +7187,12 @@ components:
                   link. `loop`: it would loop, or send a tunnel through itself. `confined`: an admin has confined a host
                   to other networks or routes. `no_route`: the sender or its host has no route to the destination.
                   `no_return_route`: the client's packets arrive, but the replies are lost. The server is not protected.
-                  `no_address`: the sender has no address of the destination's IP family. `no_receiver`: no container or
-                  host has the destination address. `host_facts`: it depends on facts that a host has not reported.
-                  `enforcement`: a host should deny it, but is not known to enforce the rules. `cluster_policies`: it
-                  depends on a Kubernetes cluster whose policies or Services this host does not know. `lan_port`: one
-                  end may be a device behind a LAN port, which no record lists."
+                  `no_address`: the sender has no address in the destination's IP family. `no_receiver`: no container or
+                  host has the destination address. `host_facts`: it depends on information that a host has not
+                  reported. `enforcement`: a host should deny it, but is not known to enforce the rules.
+                  `cluster_policies`: it depends on a Kubernetes cluster whose policies or Services are unknown to this
+                  host. `lan_port`: one end may be a device behind a LAN port, and such devices are not listed in any
+                  record."
               missing:
                 type: array
                 items: {$ref: "#/components/schemas/MissingEntryView"}
@@ -7150,8 +7206,8 @@ components:
                 description: The policies that allowed or denied it, as in `weave policy ls`.
               answered:
                 type: boolean
-                description: "The server accepted a TCP connection, or sent a packet of another protocol back. False: only attempts, as
-                  in a port scan, or datagrams in one direction."
+                description: Whether the server accepted a TCP connection or, for other protocols, sent a packet back. False if there
+                  were only attempts, as in a port scan, or only one-way datagrams.
             required: [from, to, protocol, port, firstMs, lastMs, verdict, policies, answered]
           description: The distinct connections of the host's containers. A connection between two hosts is in the records of both.
       required: [id, name, state, watchedMs, incomplete, flows]
@@ -7161,11 +7217,11 @@ components:
         ends:
           type: array
           items: {type: string}
-          description: Only flows with an end that matches one of these texts. An address, or the name of a container, host or
-            service, matches only itself. Any other text matches as a part of a name or address.
+          description: Return only flows with an end that matches one of these strings. An address, or the name of a container,
+            host or service, must match exactly. Any other string matches as a substring of a name or address.
         denied:
           type: boolean
-          description: Only denied flows. Those of the last hour are then listed latest first.
+          description: Return only denied flows. Flows from the last hour are then listed newest first.
         sinceMs:
           type: integer
           minimum: 0
@@ -7190,12 +7246,13 @@ components:
             type:
               enum: [container, host, route, name, internet]
               type: string
-              description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
-                address without a name; name: an outside address that the client got for a DNS name, or the name in a
-                query; internet: a public address without a name, or all visitors of a published port."
+              description: "container: a container or pod; route: an address in a routed network or behind a LAN port, or another
+                private address without a name; name: an outside address that the client resolved for a DNS name, or the
+                name in a query; internet: a public address without a name, or all external clients of a published
+                port."
             address:
               anyOf: [{type: string}, {type: "null"}]
-              description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+              description: The address of this end of the flow; the latest one, if it had several. Null for external clients of a
                 published port, and for the name in a query.
             name:
               anyOf: [{type: string}, {type: "null"}]
@@ -7207,7 +7264,7 @@ components:
             services:
               type: array
               items: {type: string}
-              description: "For the end `to`: the services of which it is a replica. The client may have used a service address or the
+              description: "For the `to` end: the services of which it is a replica. The client may have used a service address or the
                 replica's own. Absent on the map."
             networks:
               type: array
@@ -7246,11 +7303,11 @@ components:
         protocol:
           type: string
           description: "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that an allowlist denied,
-            or in the week's record also a name that was resolved."
+            or, in the weekly record, a name that was resolved."
         port:
           anyOf: [{type: integer}, {type: "null"}]
-          description: The destination port, at the end `to`.
-        bytesOut: {type: integer, description: Bytes sent from the end `from` to the end `to`.}
+          description: The destination port, at the `to` end.
+        bytesOut: {type: integer, description: Bytes sent from the `from` end to the `to` end.}
         bytesIn: {type: integer}
         packetsOut: {type: integer}
         packetsIn: {type: integer}
@@ -7259,8 +7316,8 @@ components:
         verdict:
           enum: [allowed, denied, unknown]
           type: string
-          description: "The verdict when the flow began. A flow that got an answer is `allowed`. `unknown`: it got none, and only
-            another host can tell whether it passed."
+          description: The verdict when the flow began. A flow that received a reply is `allowed`. `unknown` means that it
+            received no reply, and only another host can tell whether it was allowed.
         reason:
           enum:
             [
@@ -7298,11 +7355,11 @@ components:
             or address must stay on one host or link. `loop`: it would loop, or send a tunnel through itself.
             `confined`: an admin has confined a host to other networks or routes. `no_route`: the sender or its host has
             no route to the destination. `no_return_route`: the client's packets arrive, but the replies are lost. The
-            server is not protected. `no_address`: the sender has no address of the destination's IP family.
-            `no_receiver`: no container or host has the destination address. `host_facts`: it depends on facts that a
-            host has not reported. `enforcement`: a host should deny it, but is not known to enforce the rules.
-            `cluster_policies`: it depends on a Kubernetes cluster whose policies or Services this host does not know.
-            `lan_port`: one end may be a device behind a LAN port, which no record lists."
+            server is not protected. `no_address`: the sender has no address in the destination's IP family.
+            `no_receiver`: no container or host has the destination address. `host_facts`: it depends on information
+            that a host has not reported. `enforcement`: a host should deny it, but is not known to enforce the rules.
+            `cluster_policies`: it depends on a Kubernetes cluster whose policies or Services are unknown to this host.
+            `lan_port`: one end may be a device behind a LAN port, and such devices are not listed in any record."
         missing:
           type: array
           items: {$ref: "#/components/schemas/MissingEntryView"}
@@ -7316,8 +7373,8 @@ components:
           description: The policies that allowed or denied it, as in `weave policy ls`.
         answered:
           type: boolean
-          description: "The server accepted a TCP connection, or sent a packet of another protocol back. False: only attempts, as
-            in a port scan, or datagrams in one direction."
+          description: Whether the server accepted a TCP connection or, for other protocols, sent a packet back. False if there
+            were only attempts, as in a port scan, or only one-way datagrams.
       required:
         [
           from,
@@ -7340,11 +7397,11 @@ components:
         ends:
           type: array
           items: {type: string}
-          description: Only flows with an end that matches one of these texts. An address, or the name of a container, host or
-            service, matches only itself. Any other text matches as a part of a name or address.
+          description: Return only flows with an end that matches one of these strings. An address, or the name of a container,
+            host or service, must match exactly. Any other string matches as a substring of a name or address.
         denied:
           type: boolean
-          description: Only denied flows. Those of the last hour are then listed latest first.
+          description: Return only denied flows. Flows from the last hour are then listed newest first.
         sinceMs:
           type: integer
           minimum: 0
@@ -7355,14 +7412,14 @@ components:
       type: object
       properties:
         flows: {type: array, items: {$ref: "#/components/schemas/FlowView"}}
-        omitted: {type: integer, description: "Flows with less traffic, for which the list has no room."}
+        omitted: {type: integer, description: Lower-traffic flows that did not fit in the list.}
         missed:
           type: integer
           description: Packets that were not counted, because there were too many flows.
         countedMs:
           type: integer
-          description: For how many milliseconds the router has counted flows. A restart clears the list, which covers at most an
-            hour.
+          description: How long the router has been counting flows, in milliseconds. A restart clears the list, which covers at
+            most an hour.
       required: [flows, omitted, missed, countedMs]
     GossipView:
       type: object
@@ -7376,13 +7433,13 @@ components:
           type: object
           propertyNames: {type: string}
           additionalProperties: {type: number}
-          description: Records above the router's limits, by channel. Other hosts send them again.
+          description: Records above the router's limits, by channel. Other hosts will resend them.
         queueBytes: {type: integer}
         slowNeighbours: {type: integer}
         overBudget:
           type: array
           items: {type: string}
-          description: The hosts whose messages were delayed in the last minute, because they exceeded a budget.
+          description: The hosts whose messages were delayed in the last minute, because they exceeded a rate limit.
         counters: {type: object, propertyNames: {type: string}, additionalProperties: {type: number}}
       required: [quarantined, refused, queueBytes, slowNeighbours, overBudget, counters]
     HideRequest:
@@ -7407,11 +7464,11 @@ components:
         state:
           enum: [idle, awaiting-ring, confirming, ready, quarantined, unconfirmed, left]
           type: string
-        detail: {type: string, description: "The state in a sentence, and what to do."}
+        detail: {type: string, description: "A one-sentence description of the state, and what to do."}
         missing:
           type: array
           items: {type: string}
-          description: The hosts that must answer before the mesh is founded; at most 16.
+          description: The hosts that must respond before the mesh is bootstrapped; at most 16.
         range: {anyOf: [{type: string}, {type: "null"}]}
         mode:
           anyOf: [{enum: [bridged, routed], type: string}, {type: "null"}]
@@ -7429,7 +7486,7 @@ components:
             type: object
             properties: {id: {type: string}, name: {type: string}}
             required: [id, name]
-          description: The members that must answer before this admin takes the addresses of ejected hosts.
+          description: The members that must respond before this admin reclaims the addresses of removed hosts.
         disputed:
           type: array
           items: {type: string}
@@ -7447,7 +7504,7 @@ components:
                   properties: {id: {type: string}, name: {type: string}}
                   required: [id, name]
             required: [address, hosts]
-          description: Addresses that containers of several reachable hosts have.
+          description: Addresses that are in use by containers on more than one reachable host.
         otherMeshes: {type: array, items: {$ref: "#/components/schemas/OtherMeshView"}}
         owners:
           type: array
@@ -7491,7 +7548,7 @@ components:
         name: {type: string}
         downSince:
           anyOf: [{type: integer}, {type: "null"}]
-          description: When this router found the listed host's router unreachable, in milliseconds since 1970. Null if it is
+          description: When this router found the listed host's router unreachable, as Unix time in milliseconds. Null if it is
             reachable.
         ephemeral: {type: boolean}
         confined: {type: boolean, description: Whether the host may use only some networks.}
@@ -7507,7 +7564,7 @@ components:
         health:
           enum: [ok, unhealthy, cut-off, address-lost, unknown]
           type: string
-          description: "unhealthy: its health check fails or has not passed yet; cut-off: its host drops its packets;
+          description: "unhealthy: its health check is failing or has not passed yet; cut-off: its host is dropping its packets;
             address-lost: another host owns one of its addresses; unknown: its host is down."
         bytesIn:
           anyOf: [{type: integer}, {type: "null"}]
@@ -7522,19 +7579,19 @@ components:
         name: {type: string}
         downSince:
           anyOf: [{type: integer}, {type: "null"}]
-          description: When this router found the listed host's router unreachable, in milliseconds since 1970. Null if it is
+          description: When this router found the listed host's router unreachable, as Unix time in milliseconds. Null if it is
             reachable.
         ephemeral: {type: boolean}
         confined: {type: boolean, description: Whether the host may use only some networks.}
         state:
           enum: [self, reachable, stale, away]
           type: string
-          description: "stale: its router does not answer, its datapath does."
+          description: "stale: its router is not responding, but its datapath is."
         underlay: {anyOf: [{type: string}, {type: "null"}]}
         describedMs:
           anyOf: [{type: integer}, {type: "null"}]
-          description: Milliseconds since the host last described itself. Null if it never did; then `version` and the fields
-            after `containers` are empty.
+          description: Milliseconds since the host last described itself. Null if it never has, in which case `version` and the
+            fields after `containers` are empty.
         version: {anyOf: [{type: string}, {type: "null"}]}
         containers:
           type: array
@@ -7549,7 +7606,7 @@ components:
               health:
                 enum: [ok, unhealthy, cut-off, address-lost, unknown]
                 type: string
-                description: "unhealthy: its health check fails or has not passed yet; cut-off: its host drops its packets;
+                description: "unhealthy: its health check is failing or has not passed yet; cut-off: its host is dropping its packets;
                   address-lost: another host owns one of its addresses; unknown: its host is down."
               bytesIn:
                 anyOf: [{type: integer}, {type: "null"}]
@@ -7575,7 +7632,7 @@ components:
                     description: "How policies restrict incoming connections. unprotected: every container on its networks may connect to
                       every TCP and UDP port; partial: an unrelated container may connect to every port of a protocol,
                       or the container is also on `ownNetworks`; unknown: its host is down or not ready, or this host
-                      lacks its labels or its cluster's policies."
+                      does not have its labels or its cluster's policies."
                   ingress:
                     type: array
                     items: {type: string}
@@ -7607,7 +7664,7 @@ components:
         published:
           type: array
           items: {$ref: "#/components/schemas/MapPortView"}
-          description: Up to 64 ports of Docker's `-p` and of `weave publish`, the lowest first.
+          description: Up to 64 ports published with Docker's `-p` or with `weave publish`, in ascending order.
         warnings: {type: array, items: {type: string}}
         address:
           anyOf: [{type: string}, {type: "null"}]
@@ -7656,7 +7713,7 @@ components:
         rttMicros: {anyOf: [{type: number}, {type: "null"}]}
         loss:
           anyOf: [{type: number}, {type: "null"}]
-          description: The share of recent probes that were lost, 0 to 1. Null without probes.
+          description: The fraction of recent probes that were lost, 0 to 1. Null without probes.
         endpoint:
           anyOf: [{type: string}, {type: "null"}]
           description: The address and UDP port of the peer, or of the relay.
@@ -7670,16 +7727,16 @@ components:
       properties:
         address:
           anyOf: [{type: string}, {type: "null"}]
-          description: "The host's address at which the port is open. Null: all of them."
+          description: The host's address at which the port is open. Null if it is open on all addresses.
         hostPorts: {type: string, description: Such as `443/tcp` or `27015-27020/udp`.}
         ports: {type: string, description: The container's ports.}
         name: {type: string, description: The container's name.}
         target:
           anyOf: [{type: string}, {type: "null"}]
-          description: "The container's address in the mesh. Null: no container gets the connections."
+          description: The container's address in the mesh. Null if no container receives the connections.
         dead:
           type: boolean
-          description: "`GET /v1/published` on that host names a problem. Docker's ports are not checked."
+          description: True if `GET /v1/published` on that host reports a problem. Docker's ports are not checked.
       required: [address, hostPorts, ports, name, target, dead]
     MapRequest:
       type: object
@@ -7692,8 +7749,8 @@ components:
     MapView:
       type: object
       properties:
-        self: {type: string, description: The host that answers.}
-        time: {type: integer, description: Milliseconds since 1970.}
+        self: {type: string, description: The host that handled the request.}
+        time: {type: integer, description: Unix time in milliseconds.}
         hosts: {type: array, items: {$ref: "#/components/schemas/MapHostView"}}
         flows:
           type: array
@@ -7706,12 +7763,13 @@ components:
                   type:
                     enum: [container, host, route, name, internet]
                     type: string
-                    description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
-                      address without a name; name: an outside address that the client got for a DNS name, or the name
-                      in a query; internet: a public address without a name, or all visitors of a published port."
+                    description: "container: a container or pod; route: an address in a routed network or behind a LAN port, or another
+                      private address without a name; name: an outside address that the client resolved for a DNS name,
+                      or the name in a query; internet: a public address without a name, or all external clients of a
+                      published port."
                   address:
                     anyOf: [{type: string}, {type: "null"}]
-                    description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                    description: The address of this end of the flow; the latest one, if it had several. Null for external clients of a
                       published port, and for the name in a query.
                   name:
                     anyOf: [{type: string}, {type: "null"}]
@@ -7723,7 +7781,7 @@ components:
                   services:
                     type: array
                     items: {type: string}
-                    description: "For the end `to`: the services of which it is a replica. The client may have used a service address or the
+                    description: "For the `to` end: the services of which it is a replica. The client may have used a service address or the
                       replica's own. Absent on the map."
                   networks:
                     type: array
@@ -7774,12 +7832,13 @@ components:
                   type:
                     enum: [container, host, route, name, internet]
                     type: string
-                    description: "container: also a pod; route: an address in a routed network or behind a LAN port, or another private
-                      address without a name; name: an outside address that the client got for a DNS name, or the name
-                      in a query; internet: a public address without a name, or all visitors of a published port."
+                    description: "container: a container or pod; route: an address in a routed network or behind a LAN port, or another
+                      private address without a name; name: an outside address that the client resolved for a DNS name,
+                      or the name in a query; internet: a public address without a name, or all external clients of a
+                      published port."
                   address:
                     anyOf: [{type: string}, {type: "null"}]
-                    description: The address of this end of the flow; the latest one, if it had several. Null for the visitors of a
+                    description: The address of this end of the flow; the latest one, if it had several. Null for external clients of a
                       published port, and for the name in a query.
                   name:
                     anyOf: [{type: string}, {type: "null"}]
@@ -7791,7 +7850,7 @@ components:
                   services:
                     type: array
                     items: {type: string}
-                    description: "For the end `to`: the services of which it is a replica. The client may have used a service address or the
+                    description: "For the `to` end: the services of which it is a replica. The client may have used a service address or the
                       replica's own. Absent on the map."
                   networks:
                     type: array
@@ -7838,18 +7897,18 @@ components:
               protocol:
                 type: string
                 description: "`tcp`, `udp`, `sctp`, `icmp`, `icmpv6`, or the protocol's number. `dns`: a query that an allowlist denied,
-                  or in the week's record also a name that was resolved."
+                  or, in the weekly record, a name that was resolved."
               port:
                 anyOf: [{type: integer}, {type: "null"}]
-                description: The destination port, at the end `to`.
-              bytesOut: {type: integer, description: Bytes sent from the end `from` to the end `to`.}
+                description: The destination port, at the `to` end.
+              bytesOut: {type: integer, description: Bytes sent from the `from` end to the `to` end.}
               bytesIn: {type: integer}
               lastMs: {type: number}
               verdict:
                 enum: [allowed, denied, unknown]
                 type: string
-                description: "The verdict when the flow began. A flow that got an answer is `allowed`. `unknown`: it got none, and only
-                  another host can tell whether it passed."
+                description: The verdict when the flow began. A flow that received a reply is `allowed`. `unknown` means that it
+                  received no reply, and only another host can tell whether it was allowed.
               reason:
                 enum:
                   [
@@ -7888,19 +7947,20 @@ components:
                   link. `loop`: it would loop, or send a tunnel through itself. `confined`: an admin has confined a host
                   to other networks or routes. `no_route`: the sender or its host has no route to the destination.
                   `no_return_route`: the client's packets arrive, but the replies are lost. The server is not protected.
-                  `no_address`: the sender has no address of the destination's IP family. `no_receiver`: no container or
-                  host has the destination address. `host_facts`: it depends on facts that a host has not reported.
-                  `enforcement`: a host should deny it, but is not known to enforce the rules. `cluster_policies`: it
-                  depends on a Kubernetes cluster whose policies or Services this host does not know. `lan_port`: one
-                  end may be a device behind a LAN port, which no record lists."
+                  `no_address`: the sender has no address in the destination's IP family. `no_receiver`: no container or
+                  host has the destination address. `host_facts`: it depends on information that a host has not
+                  reported. `enforcement`: a host should deny it, but is not known to enforce the rules.
+                  `cluster_policies`: it depends on a Kubernetes cluster whose policies or Services are unknown to this
+                  host. `lan_port`: one end may be a device behind a LAN port, and such devices are not listed in any
+                  record."
               policies:
                 type: array
                 items: {type: string}
                 description: The policies that allowed or denied it, as in `weave policy ls`.
             required: [from, to, protocol, port, bytesOut, bytesIn, lastMs, verdict, policies]
-          description: "Flows of the last hour, up to 64 for each host: the refused flows and the busiest ones. Each pair of
+          description: "Flows from the last hour, up to 64 for each host: the denied flows and the busiest ones. Each pair of
             services gets one flow before any pair gets a second. A flow with the protocol `any` sums up the flows with
-            an end outside the mesh for which there was no room. Other hosts report their flows only to an admin."
+            an end outside the mesh that did not fit. Other hosts report their flows only to an admin."
       required: [self, time, hosts, flows]
     MissingEntryView:
       type: object
@@ -7908,18 +7968,21 @@ components:
         scope:
           enum: [container, host, mesh]
           type: string
-          description: "`container`: one container's own list. `host`: a network's list on this host. `mesh`: a network's list on
-            all hosts, which an admin has signed."
+          description: "`container`: the allowlist of a single container. `host`: a network's allowlist on this host. `mesh`: a
+            network's allowlist on all hosts, signed by an admin."
         name: {type: string, description: The name of the container or of the network.}
-        entry: {type: string, description: The entry with which this list would have allowed the connection.}
+        entry:
+          type: string
+          description: The entry that this allowlist would have needed to allow the connection.
         state:
           enum: [missing, added, gone]
           type: string
-          description: "missing: the list still lacks the entry; added: it has the entry now; gone: the list no longer exists."
+          description: "missing: the allowlist still does not have the entry; added: it now has the entry; gone: the allowlist no
+            longer exists."
         command:
           type: string
-          description: While the entry is missing, the command that adds it. Run it on the client's host, or for a list of the
-            mesh on an admin.
+          description: While the entry is missing, the command that adds it. Run it on the client's host, or on an admin host for
+            a mesh-wide allowlist.
       required: [scope, name, entry, state]
     NameApprovalRequest:
       type: object
@@ -7947,12 +8010,12 @@ components:
           type: string
           minLength: 1
           maxLength: 4096
-          description: "`db` or `db.weave.internal`. Absent: the container's name."
+          description: "`db` or `db.weave.internal`. Defaults to the container's name."
         addresses:
           type: array
           items: {type: string, minLength: 1, maxLength: 4096}
           maxItems: 1000
-          description: "Absent: all addresses of the container."
+          description: Defaults to all of the container's addresses.
           default: []
         services:
           type: object
@@ -7985,8 +8048,8 @@ components:
               description: Null for a sender that is a host, whose routes choose the address.
             name:
               anyOf: [{type: string}, {type: "null"}]
-              description: A container or pod as `namespace/name`, in another policy domain with `@CLUSTER` or `@HOST`. Or a host's
-                name.
+              description: A host name, or a container or pod as `namespace/name`, followed by `@CLUSTER` or `@HOST` if it is in
+                another policy domain.
             ownNetworks:
               type: array
               items: {type: string}
@@ -7999,8 +8062,8 @@ components:
             address: {type: string}
             name:
               anyOf: [{type: string}, {type: "null"}]
-              description: A container or pod as `namespace/name`, in another policy domain with `@CLUSTER` or `@HOST`. Or a host's
-                name.
+              description: A host name, or a container or pod as `namespace/name`, followed by `@CLUSTER` or `@HOST` if it is in
+                another policy domain.
             ownNetworks:
               type: array
               items: {type: string}
@@ -8010,7 +8073,7 @@ components:
         warnings:
           type: array
           items: {type: string}
-          description: The ends' hosts that get no access until an admin approves them.
+          description: The hosts at either end that have no access until an admin approves them.
       required: [from, to]
     NamesView:
       type: object
@@ -8020,12 +8083,12 @@ components:
         listening:
           type: array
           items: {type: string}
-          description: The addresses at which this host's DNS server answers, on port 53.
+          description: The addresses at which this host's DNS server listens on port 53.
         failures:
           type: object
           propertyNames: {type: string}
           additionalProperties: {type: string}
-          description: By address, why the server does not answer there.
+          description: For each address, why the server is not listening on it.
         upstream: {type: array, items: {type: string}, description: The DNS servers for all other names.}
         queries:
           type: object
@@ -8035,8 +8098,8 @@ components:
             forwarded: {type: integer}
             failed: {type: integer}
           required: [answered, unknown, forwarded, failed]
-          description: "The numbers of queries since the server started: answered from the mesh's names, for names that do not
-            exist, forwarded, and not answered."
+          description: "Query counts since the server started: answered from mesh names, for nonexistent names, forwarded, and
+            unanswered."
         names:
           type: array
           items:
@@ -8045,7 +8108,7 @@ components:
               name: {type: string, description: Such as `db.weave.internal`.}
               network:
                 type: string
-                description: "The separate network whose containers find the name. Absent: the default network."
+                description: The separate network whose containers can resolve the name. Absent for the default network.
               addresses:
                 type: array
                 items: {type: string}
@@ -8055,9 +8118,7 @@ components:
                 propertyNames: {type: string}
                 additionalProperties: {type: integer}
                 description: The port of each service. Keys have the form `_http._tcp`.
-              alias:
-                type: boolean
-                description: The name is an alias of the container. Reverse look-ups leave it out.
+              alias: {type: boolean, description: The name is an alias of the container. Reverse lookups omit it.}
               unhealthy:
                 type: boolean
                 description: The container's health check has not passed. Its addresses are used only if no healthy container has the
@@ -8072,7 +8133,7 @@ components:
                 type: string
                 description: A container's id, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or
                   `weave:extern` for anything else.
-              container: {type: string, description: "The name of its container, if that runs."}
+              container: {type: string, description: "The name of its container, if the container is running."}
               host:
                 type: object
                 properties: {id: {type: string}, name: {type: string}}
@@ -8108,12 +8169,12 @@ components:
         input: {type: string, description: The JSON from standard input.}
         namespace:
           type: string
-          description: A path below /proc at which the plugin holds the container's network namespace open. A router that cannot
-            see the runtime's files uses it.
+          description: A path under /proc at which the plugin holds the container's network namespace open. The router uses it if
+            it cannot access the runtime's files.
         namespaceIdentity:
           type: string
           description: The namespace's device and inode numbers. The router checks them, because the process id in the path may
-            denote another process in its PID namespace.
+            refer to a different process in its PID namespace.
       required: [command, netns, input]
     NetworkView:
       type: object
@@ -8128,7 +8189,7 @@ components:
           description: Containers get IPv6 addresses even if their runtime does not ask for them.
         hosts:
           anyOf: [{type: array, items: {type: string}}, {type: "null"}]
-          description: "Names of the reachable hosts that use it. Null: all hosts."
+          description: Names of the reachable hosts that use it. Null if all hosts use it.
         warnings:
           type: array
           items: {type: string}
@@ -8142,7 +8203,7 @@ components:
           type: array
           items: {type: string}
           description: Its hosts that are connected or tried to connect.
-        advice: {type: string, description: How to make one mesh of the two.}
+        advice: {type: string, description: How to merge the two meshes.}
       required: [meshId, hosts, advice]
     OwnerRequest:
       type: object
@@ -8180,11 +8241,11 @@ components:
           description: "The round trip to the peer; null: not measured."
         loss:
           anyOf: [{type: number}, {type: "null"}]
-          description: The packet loss towards the peer in the last minute, from 0 to 1. Null if it was not measured, as without
-            traffic.
+          description: The packet loss towards the peer in the last minute, from 0 to 1. Null if it was not measured, for example
+            because there was no traffic.
         silent:
           type: boolean
-          description: "Only for a relayed path: the peer does not answer through the relay."
+          description: "Only for a relayed path: the peer is not responding through the relay."
       required: [path, via, state, why, blocked, endpoint, interface, rttMicros, loss]
     PeerView:
       type: object
@@ -8196,7 +8257,7 @@ components:
         reachable: {type: boolean}
         stale:
           type: boolean
-          description: The host's router does not answer, but its datapath process does.
+          description: The host's router is not responding, but its datapath process is.
         underlay: {anyOf: [{type: string}, {type: "null"}]}
         connections:
           type: array
@@ -8215,7 +8276,7 @@ components:
         warnings:
           type: array
           items: {type: string}
-          description: The hosts that get no access until an admin approves them.
+          description: The hosts that have no access until an admin approves them.
         applied:
           type: array
           items:
@@ -8243,7 +8304,7 @@ components:
             clusterPolicies: {type: array, items: {type: string}}
             nodes: {type: array, items: {type: string}}
           required: [namespaces, pods, policies]
-          description: Pods and policies as `namespace/name`, the others by name.
+          description: Pods and policies as `namespace/name`, other objects by name.
       required: [set, removed]
     PolicyObjectsRequest:
       type: object
@@ -8306,7 +8367,7 @@ components:
             egress: {anyOf: [{type: integer}, {type: "null"}]}
             ingress: {anyOf: [{type: integer}, {type: "null"}]}
           required: [egress, ingress]
-          description: "New connections that policies refused on this host; null: unknown."
+          description: "New connections that policies denied on this host; null: unknown."
         policies: {type: array, items: {$ref: "#/components/schemas/PolicyView"}}
         meshPolicies:
           type: array
@@ -8316,11 +8377,11 @@ components:
         offlineHosts:
           type: array
           items: {type: string}
-          description: "The hosts whose containers count as they were last announced; absent: none."
+          description: The hosts whose containers are counted as last announced. Absent if there are none.
         otherClusters:
           type: array
           items: {type: string}
-          description: "The clusters whose policies this host cannot know; absent: none."
+          description: The clusters whose policies are not visible to this host. Absent if there are none.
         uncovered:
           type: array
           items:
@@ -8330,10 +8391,9 @@ components:
               ownNetworks:
                 type: array
                 items: {type: string}
-                description: The networks of Docker or podman itself to which the container is also attached. Policies do not cover
-                  them.
+                description: The native Docker or podman networks to which the container is also attached. Policies do not cover them.
             required: [pod, ownNetworks]
-          description: "The selected containers of this host that are on other networks too; absent: none."
+          description: The selected containers on this host that are also on other networks. Absent if there are none.
       required: [state, problem, dropped, policies]
     PolicyView:
       type: object
@@ -8352,16 +8412,19 @@ components:
         pods:
           type: array
           items: {type: string}
-          description: The pods of this host that it selects, as `namespace/name`.
+          description: The pods on this host that it selects, as `namespace/name`.
         subjects:
           type: object
           properties:
-            selector: {type: string, description: "The selectors in words, such as `app=web in the namespace shop`."}
+            selector:
+              type: string
+              description: A human-readable description of the selectors, such as `app=web in the namespace shop`.
             count: {type: integer, description: The matching containers or pods on all hosts.}
-            offline: {type: integer, description: Those of `count` whose host is offline.}
+            offline: {type: integer, description: How many of `count` are on an offline host.}
             hidden:
               type: integer
-              description: "Further containers that may match: their host hides the value of a label that is tested."
+              description: Additional containers that may match, because their host hides the value of a label that the selector
+                tests.
             containers:
               type: array
               items:
@@ -8373,7 +8436,7 @@ components:
                 required: [name, host, isOffline]
               description: The matching containers. Present only in a policy that the request names.
           required: [selector, count, offline, hidden]
-          description: The pods of all hosts that it selects.
+          description: The pods on all hosts that it selects.
         rules:
           type: array
           items:
@@ -8385,12 +8448,15 @@ components:
                 items:
                   type: object
                   properties:
-                    selector: {type: string, description: "The selectors in words, such as `app=web in the namespace shop`."}
+                    selector:
+                      type: string
+                      description: A human-readable description of the selectors, such as `app=web in the namespace shop`.
                     count: {type: integer, description: The matching containers or pods on all hosts.}
-                    offline: {type: integer, description: Those of `count` whose host is offline.}
+                    offline: {type: integer, description: How many of `count` are on an offline host.}
                     hidden:
                       type: integer
-                      description: "Further containers that may match: their host hides the value of a label that is tested."
+                      description: Additional containers that may match, because their host hides the value of a label that the selector
+                        tests.
                     containers:
                       type: array
                       items:
@@ -8406,7 +8472,7 @@ components:
               otherPeers:
                 type: array
                 items: {type: string}
-                description: "Its other peers in words: networks, domain names, or `any address`."
+                description: "A description of its other peers: networks, domain names, or `any address`."
               ports:
                 anyOf: [{type: array, items: {type: string}}, {type: "null"}]
                 description: "Its ports, such as `TCP 5432`; null: all traffic."
@@ -8437,7 +8503,7 @@ components:
               port: {type: integer, minimum: 0, maximum: 65535, description: Ignored for ICMP.}
               delivered:
                 type: boolean
-                description: The probe may leave this host, so the router tells the receiver's host.
+                description: The probe may leave this host, so the router notifies the receiver's host.
             required: [from, to, protocol, port, delivered]
           maxItems: 1000
       required: [probes]
@@ -8463,7 +8529,7 @@ components:
         name: {type: string, description: Such as `db.weave.internal`.}
         network:
           type: string
-          description: "The separate network whose containers find the name. Absent: the default network."
+          description: The separate network whose containers can resolve the name. Absent for the default network.
         addresses:
           type: array
           items: {type: string}
@@ -8473,9 +8539,7 @@ components:
           propertyNames: {type: string}
           additionalProperties: {type: integer}
           description: The port of each service. Keys have the form `_http._tcp`.
-        alias:
-          type: boolean
-          description: The name is an alias of the container. Reverse look-ups leave it out.
+        alias: {type: boolean, description: The name is an alias of the container. Reverse lookups omit it.}
         unhealthy:
           type: boolean
           description: The container's health check has not passed. Its addresses are used only if no healthy container has the
@@ -8525,12 +8589,12 @@ components:
           type: object
           propertyNames: {type: string}
           additionalProperties: {type: integer}
-          description: How often each event happened since the router started.
+          description: How many times each event has occurred since the router started.
         options:
           type: object
           propertyNames: {type: string}
           additionalProperties: {anyOf: [{type: string}, {type: number}, {type: boolean}]}
-          description: The settings in force.
+          description: The options in effect.
         internals: {description: The state of the router's protocols. It may change with any version.}
         host:
           type: object
@@ -8556,9 +8620,9 @@ components:
         state:
           enum: [active, standby, down, unapproved, closed, refused]
           type: string
-          description: "`active`: the host is the gateway. `standby`: it can take over. `down`: it does not answer. `unapproved`:
-            an admin must approve the route. `closed`: this host is confined, and no admin has approved that it uses the
-            route. `refused`: see `services.refusal`."
+          description: "`active`: the host is the gateway. `standby`: it can take over. `down`: it is not responding.
+            `unapproved`: an admin must approve the route. `closed`: this host is confined, and no admin has approved
+            its use of the route. `refused`: see `services.refusal`."
         twoWay: {type: boolean}
         names:
           type: array
@@ -8569,23 +8633,23 @@ components:
                 type: string
                 minLength: 1
                 maxLength: 4096
-                description: Such as `printer`. A request may append the mesh's domain; a response never includes it.
+                description: A name such as `printer`. A request may append the mesh's domain; a response never includes it.
               address:
                 type: string
                 minLength: 1
                 maxLength: 4096
-                description: An IPv4 address of the route's network.
+                description: An IPv4 address in the route's network.
             required: [name, address]
           description: The DNS names in the approval, sorted.
         conflict:
           anyOf: [{type: string}, {type: "null"}]
-          description: A network of this host that overlaps the route. If there is one, only containers with `--route` use the
+          description: A network on this host that overlaps the route. If there is one, only containers with `--route` use the
             route, unless the route leads to Services.
         unaccepted:
           anyOf: [{enum: [public, name-server, limit], type: string}, {type: "null"}]
-          description: "Why this host's programs use the route only after `PUT /v1/routes/accepted`. `public`: the route contains
-            public addresses. `name-server`: it contains a name server of this host. `limit`: this host joined for some
-            networks only."
+          description: "Why this host's programs cannot use the route without `PUT /v1/routes/accepted`. `public`: the route
+            contains public addresses. `name-server`: it contains one of this host's DNS servers. `limit`: this host
+            joined for specific networks only."
         services:
           anyOf:
             - type: object
@@ -8606,7 +8670,7 @@ components:
           type: object
           properties: {min: {type: integer}, max: {type: integer}}
           required: [min, max]
-          description: The versions of the control protocol that the router speaks.
+          description: The versions of the control protocol that the router supports.
         id: {type: string}
         name: {type: string}
         key: {type: string, description: "The public key of the router's identity, in hex."}
@@ -8614,42 +8678,44 @@ components:
         uptimeMs: {type: number}
         roundTripMs:
           type: number
-          description: An estimate of the time for an answer from the slowest host. Add it to time limits.
+          description: The estimated response time of the slowest host. Add it to timeouts.
         longestStallMs:
           type: number
-          description: The longest time within the last ten minutes in which the router did not run.
+          description: The longest pause in the router's execution during the last ten minutes.
         encryption: {type: boolean}
         admission:
           enum: [invitation, password, open]
           type: string
-          description: "Who may join: hosts that an admin admits, hosts with the password, or all that reach a member."
+          description: "Who may join: hosts that an admin admits, hosts with the password, or any machine that can reach a member."
         connectionLimit: {type: integer, description: "The maximum number of control connections; 0: no limit."}
         sparse:
           type: boolean
           description: The mesh has more hosts than the limit, so not every host is connected to every other.
         port: {type: integer}
         mtu: {type: integer}
-        configuredRange: {type: string, description: The option `ipalloc-range`. The mesh's range is `ipam.range`.}
+        configuredRange: {type: string, description: The `ipalloc-range` option. The mesh's range is `ipam.range`.}
         bridge: {type: string}
         stateDirectory: {type: string}
-        logFile: {anyOf: [{type: string}, {type: "null"}], description: "Null: the log goes to standard error."}
+        logFile:
+          anyOf: [{type: string}, {type: "null"}]
+          description: Null if the log goes to standard error.
         policy: {$ref: "#/components/schemas/PolicyStateView"}
         features:
           type: object
           propertyNames: {type: string}
           additionalProperties: {type: string}
-          description: A status line for people from each feature, by feature name.
+          description: A human-readable status line from each feature, by feature name.
         fenced:
           anyOf: [{type: string}, {type: "null"}]
-          description: "Why this router allocates and publishes nothing: another router has the same identity. Null if it is not
-            fenced."
+          description: "Why this router is not allocating or publishing anything: another router has the same identity. Null if it
+            is not fenced."
         excluded:
           anyOf: [{type: string}, {type: "null"}]
           description: Why the mesh does not accept this host, and what to do.
         warnings:
           type: array
           items: {type: string}
-          description: Problems that an operator should look at, a sentence each.
+          description: Problems that need an operator's attention, one sentence each.
         warningCounts:
           type: array
           items:
@@ -8673,7 +8739,7 @@ components:
                 type: string
               count: {type: integer}
             required: [kind, count]
-          description: How many of the warnings each part of the router has. Kinds without warnings are left out.
+          description: The number of warnings from each part of the router. Kinds without warnings are omitted.
       required:
         [
           version,
@@ -8732,16 +8798,16 @@ components:
                       type: string
                       minLength: 1
                       maxLength: 4096
-                      description: Such as `printer`. A request may append the mesh's domain; a response never includes it.
+                      description: A name such as `printer`. A request may append the mesh's domain; a response never includes it.
                     address:
                       type: string
                       minLength: 1
                       maxLength: 4096
-                      description: An IPv4 address of the route's network.
+                      description: An IPv4 address in the route's network.
                   required: [name, address]
                 description: The DNS names in the approval, sorted.
             required: [network, host, names]
-          description: The hosts that may be gateways, also for networks that they do not announce.
+          description: The hosts that may act as gateways, including for networks that they do not announce.
         uses:
           type: array
           items:
@@ -8765,8 +8831,8 @@ components:
         exported:
           type: array
           items: {type: string}
-          description: "The mesh's addresses that two-way networks reach through this host, for BGP: the range, or in a routed
-            mesh the host's blocks."
+          description: The mesh addresses that two-way networks reach through this host, for use with BGP. This is the mesh's
+            range or, in a routed mesh, the host's blocks.
       required: [mode, routes, approvals, uses, accepted, exported]
     SharedAddressView:
       type: object
@@ -8775,7 +8841,7 @@ components:
         host: {type: string}
         sharedBy:
           anyOf: [{type: string}, {type: "null"}]
-          description: The host on which a user gave the address. Null if that is this host.
+          description: The host on which a user specified the address. Null if that is this host.
       required: [target, host, sharedBy]
     StatusView:
       type: object
@@ -8788,7 +8854,7 @@ components:
         uplinks:
           type: array
           items: {$ref: "#/components/schemas/UplinkView"}
-          description: "For each IP family in which the router can choose among uplinks: all of them, best first."
+          description: All uplinks, best first, for each IP family in which the router has a choice of uplinks.
         ipam: {$ref: "#/components/schemas/IpamView"}
         gossip: {$ref: "#/components/schemas/GossipView"}
         datapath: {$ref: "#/components/schemas/DatapathView"}
@@ -8804,11 +8870,7 @@ components:
     TraceRequest:
       type: object
       properties:
-        to:
-          type: string
-          minLength: 1
-          maxLength: 4096
-          description: A host by name, id, or the beginning of its key.
+        to: {type: string, minLength: 1, maxLength: 4096, description: "A host name, id or key prefix."}
       required: [to]
     TraceView:
       type: object
@@ -8823,11 +8885,11 @@ components:
           type: string
           description: "`local` means that the target is this host. `PathView` explains the other values."
         via: {anyOf: [{type: string}, {type: "null"}], description: The relay.}
-        sentence: {type: string, description: The answer in a sentence.}
+        sentence: {type: string, description: A one-sentence summary.}
         candidates:
           type: array
           items: {$ref: "#/components/schemas/PathView"}
-          description: "All paths between this host and the other: the fast one, the direct ones, and those through relays."
+          description: "All paths between this host and the other host: the fast path, direct paths and relayed paths."
         rttMicros: {anyOf: [{type: number}, {type: "null"}]}
         notes:
           type: array
@@ -8842,7 +8904,7 @@ components:
         state:
           enum: [in-use, unanswered, dead, standby]
           type: string
-          description: "unanswered: the uplink is in use, but no member answers through any uplink; dead: members answer only
+          description: "unanswered: the uplink is in use, but no member responds through any uplink; dead: members respond only
             through a less preferred uplink; standby: not needed, and not tested."
       required: [interface, family, state]
     VersionView:
@@ -8853,7 +8915,7 @@ components:
           type: object
           properties: {min: {type: integer}, max: {type: integer}}
           required: [min, max]
-          description: The versions of the control protocol that the router speaks.
+          description: The versions of the control protocol that the router supports.
       required: [version, protocol]
     WorkloadView:
       type: object

@@ -21,13 +21,13 @@ const PlannedConnectionView = v.object({
   lastMs: about(v.number(), "Milliseconds since the connection's last packet."),
   partly: about(
     v.boolean(),
-    "The client stands for all visitors of a published port, and only some of their possible addresses are concerned.",
+    "The client represents all external clients of a published port, and only some of their possible addresses are affected.",
   ),
   reason: about(
     v.picklist(reasons),
     "A code of `POST /v1/decisions`: why the connection is denied or its verdict is unknown. For a connection that becomes allowed, why it was denied.",
   ),
-  sentence: about(v.string(), "The reason in words."),
+  sentence: about(v.string(), "A human-readable reason."),
   policies: about(texts, "The policies that deny the connection, or that denied it if it becomes allowed."),
 });
 const connections = (description: string) => about(v.array(PlannedConnectionView), description);
@@ -36,11 +36,11 @@ export type PlanView = Json<typeof PlanView>;
 const PlanView = v.object({
   hosts: about(v.array(WatchingHostView), "The hosts that were asked for their records, this host first."),
   recorded: about(integer, "The number of distinct connections in the records, including failed attempts."),
-  denied: connections("The connections that have worked, and that the change denies."),
-  allowed: connections("The connections and attempts that are denied now, and that the change allows."),
+  denied: connections("Previously successful connections that the change would deny."),
+  allowed: connections("Currently denied connections and attempts that the change would allow."),
   unknown: connections("The connections on which the change may have an effect, but whose verdict is unknown."),
-  stillDenied: connections("The connections that have worked, but are denied with or without the change."),
-  unchecked: about(v.array(integer), "The positions of the operations whose effect cannot be predicted, from 0."),
+  stillDenied: connections("Previously successful connections that are denied with or without the change."),
+  unchecked: about(v.array(integer), "The zero-based indexes of the operations whose effect cannot be predicted."),
 });
 
 export type PolicyChangeView = Json<typeof PolicyChangeView>;
@@ -62,13 +62,14 @@ export const removedPolicies = v.optional(
 export const planRoutes = (bodyBytesMax: number) =>
   ({
     "POST /v1/plan": {
-      summary: "List the recorded connections of all hosts that some operations would deny or allow. Runs none of them",
+      summary:
+        "List the recorded connections on all hosts that the given operations would deny or allow, without running the operations",
       request: v.object({
         operations: about(
           v.array(
             v.object({
               route: about(word, "An operation of this API, such as `POST /v1/policy/objects`."),
-              request: about(v.unknown(), "Its request, including the parameters of its path."),
+              request: about(v.unknown(), "Its request, including its path parameters."),
             }),
           ),
           "The operations, in the order in which they would run on this host.",

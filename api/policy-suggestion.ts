@@ -18,11 +18,11 @@ const connection = {
 export type OmittedConnectionView = Json<typeof OmittedConnectionView>;
 const OmittedConnectionView = v.object({
   direction: v.picklist(["ingress", "egress"]),
-  peer: about(v.string(), "A description of the connection's other end, for people."),
+  peer: about(v.string(), "A human-readable description of the connection's other end."),
   ...connection,
   reason: about(
     v.picklist(["denied", "unanswered", "no-port", "no-label", "no-identity", "too-many", "existing-policy"]),
-    "denied: a policy refused it; unanswered: the server never replied; no-port: a rule cannot name the protocol; no-label: no selector tells the peer from other containers; no-identity: policies do not know the peer's address as a container's; too-many: the policy has no room for it; existing-policy: a rule for it could allow something that an existing policy denies.",
+    "denied: a policy denied it; unanswered: the server never replied; no-port: a rule cannot name the protocol; no-label: no selector distinguishes the peer from other containers; no-identity: policies do not recognize the peer's address as a container address; too-many: the policy has no room for it; existing-policy: a rule for it could allow something that an existing policy denies.",
   ),
 });
 
@@ -36,17 +36,19 @@ const SuggestedServiceView = v.object({
     "A NetworkPolicy. If the service's containers used DNS names, it is followed by ClusterNetworkPolicies that accept these names.",
   ),
   blocks: about(v.record(v.string(), v.string()), "For each `cidr` in the manifests, whose addresses these are."),
-  names: about(texts, "The outside DNS names to which it connected."),
+  names: about(texts, "The external DNS names to which it connected."),
   egressLabel: about(
     v.nullable(v.string()),
-    "The suggested value of the label `weave.egress`. Null if the service used no DNS name, is a pod, or has peers that the label cannot list.",
+    "The suggested value of the `weave.egress` label. Null if the service used no DNS name, is a pod, or has peers that the label cannot list.",
   ),
-  omitted: about(v.array(OmittedConnectionView), "Recorded flows that the manifests do not permit."),
-  limitedBy: about(texts, "The existing policies because of which a rule was narrowed or left out."),
+  omitted: about(v.array(OmittedConnectionView), "Recorded flows that the manifests do not allow."),
+  limitedBy: about(texts, "The existing policies that caused a rule to be narrowed or omitted."),
 });
 
 export const PolicySuggestionRequest = v.object({
-  namespace: v.optional(about(word, "Only the services of this namespace get policies. Default: all.")),
+  namespace: v.optional(
+    about(word, "Suggest policies only for services in this namespace. Defaults to all namespaces."),
+  ),
 });
 
 export type PolicySuggestionView = Json<typeof PolicySuggestionView>;
@@ -54,24 +56,27 @@ export const PolicySuggestionView = v.object({
   hosts,
   cluster: about(
     v.nullable(v.string()),
-    "The policies are for the pods of this cluster, and kubectl applies them. Empty: the cluster has no name. Null: they are for containers.",
+    "The cluster whose pods the policies are for; apply them with kubectl. Empty if the cluster has no name. Null if the policies are for containers.",
   ),
   services: v.array(SuggestedServiceView),
   unlabelled: about(texts, "The running containers that get no policy, because no label names their service."),
-  otherClusters: about(texts, "The clusters whose pods get no policy, because one file is for one policy domain."),
-  otherPolicies: about(texts, "The policies in force that also select these containers, and are not replaced."),
+  otherClusters: about(
+    texts,
+    "The clusters whose pods get no policy, because a file can cover only one policy domain.",
+  ),
+  otherPolicies: about(texts, "The enforced policies that also select these containers and are not replaced."),
 });
 
 export type SuggestedListView = Json<typeof SuggestedListView>;
 const SuggestedListView = v.object({
-  list: about(v.nullable(AllowlistOwner), "The list that is extended. Null if the container has none."),
-  entries: about(texts, "The present entries, followed by the added ones."),
+  list: about(v.nullable(AllowlistOwner), "The allowlist to extend. Null if the container has none."),
+  entries: about(texts, "The current entries, followed by the added ones."),
   added: v.array(
     v.object({
       entry: v.string(),
       reason: about(
         v.picklist(["connected", "resolved", "denied"]),
-        "connected: the container has connected to it; resolved: it has only resolved the name; denied: the list has denied it.",
+        "connected: the container has connected to it; resolved: it has only resolved the name; denied: the allowlist has denied it.",
       ),
     }),
   ),
@@ -81,7 +86,7 @@ export type AllowlistSuggestionView = Json<typeof AllowlistSuggestionView>;
 export const AllowlistSuggestionView = v.object({
   lists: about(
     v.array(SuggestedListView),
-    "An item for each list that applies, the container's own first. At least one.",
+    "One item for each applicable allowlist, starting with the container's own. There is always at least one.",
   ),
   omitted: about(
     v.array(
@@ -96,5 +101,5 @@ export const AllowlistSuggestionView = v.object({
     ),
     "Recorded flows that get no entry.",
   ),
-  incomplete: about(texts, "Why the lists may not work as they are, a sentence for each reason."),
+  incomplete: about(texts, "Why the allowlists may not work as they are, one sentence per reason."),
 });

@@ -8,7 +8,7 @@ const action = v.picklist(["Accept", "Deny", "Pass"]);
 const ruleName = v.optional(about(v.string(), "The rule's name in the policy."));
 const ownNetworks = about(
   v.array(v.string()),
-  "The networks of Docker or podman itself to which the container is also attached. Policies do not cover them.",
+  "The native Docker or podman networks to which the container is also attached. Policies do not cover them.",
 );
 const policyNamespace = about(v.string(), "Empty for a ClusterNetworkPolicy.");
 
@@ -23,10 +23,16 @@ export const PolicyStateView = v.object({
 
 export type SelectionView = Json<typeof SelectionView>;
 const SelectionView = v.object({
-  selector: about(v.string(), "The selectors in words, such as `app=web in the namespace shop`."),
+  selector: about(
+    v.string(),
+    "A human-readable description of the selectors, such as `app=web in the namespace shop`.",
+  ),
   count: about(integer, "The matching containers or pods on all hosts."),
-  offline: about(integer, "Those of `count` whose host is offline."),
-  hidden: about(integer, "Further containers that may match: their host hides the value of a label that is tested."),
+  offline: about(integer, "How many of `count` are on an offline host."),
+  hidden: about(
+    integer,
+    "Additional containers that may match, because their host hides the value of a label that the selector tests.",
+  ),
   containers: v.optional(
     about(
       v.array(v.object({ name: v.string(), host: v.nullable(v.string()), isOffline: v.boolean() })),
@@ -46,13 +52,16 @@ export const PolicyView = v.object({
   tier: v.optional(about(tier, "Only a ClusterNetworkPolicy has a tier and a priority.")),
   priority: v.optional(integer),
   directions: about(v.array(v.picklist(["ingress", "egress"])), "The directions in which it applies to pods."),
-  pods: about(v.array(v.string()), "The pods of this host that it selects, as `namespace/name`."),
-  subjects: about(SelectionView, "The pods of all hosts that it selects."),
+  pods: about(v.array(v.string()), "The pods on this host that it selects, as `namespace/name`."),
+  subjects: about(SelectionView, "The pods on all hosts that it selects."),
   rules: v.array(
     v.object({
       rule: about(v.string(), "`ingress 1`, numbered as in the policy."),
       selections: about(v.array(SelectionView), "The peers that the rule selects by their labels."),
-      otherPeers: about(v.array(v.string()), "Its other peers in words: networks, domain names, or `any address`."),
+      otherPeers: about(
+        v.array(v.string()),
+        "A description of its other peers: networks, domain names, or `any address`.",
+      ),
       ports: about(v.nullable(v.array(v.string())), "Its ports, such as `TCP 5432`; null: all traffic."),
       name: ruleName,
       action: v.optional(about(action, "Absent in a NetworkPolicy, whose rules all accept.")),
@@ -72,7 +81,7 @@ export const PolicyStatusView = v.object({
   ...PolicyStateView.entries,
   dropped: about(
     v.object({ egress: v.nullable(integer), ingress: v.nullable(integer) }),
-    "New connections that policies refused on this host; null: unknown.",
+    "New connections that policies denied on this host; null: unknown.",
   ),
   policies: v.array(PolicyView),
   meshPolicies: v.optional(
@@ -82,15 +91,15 @@ export const PolicyStatusView = v.object({
     ),
   ),
   offlineHosts: v.optional(
-    about(v.array(v.string()), "The hosts whose containers count as they were last announced; absent: none."),
+    about(v.array(v.string()), "The hosts whose containers are counted as last announced. Absent if there are none."),
   ),
   otherClusters: v.optional(
-    about(v.array(v.string()), "The clusters whose policies this host cannot know; absent: none."),
+    about(v.array(v.string()), "The clusters whose policies are not visible to this host. Absent if there are none."),
   ),
   uncovered: v.optional(
     about(
       v.array(v.object({ pod: v.string(), ownNetworks })),
-      "The selected containers of this host that are on other networks too; absent: none.",
+      "The selected containers on this host that are also on other networks. Absent if there are none.",
     ),
   ),
 });
@@ -100,7 +109,7 @@ const NamedEndView = v.object({
   address: about(v.nullable(v.string()), "Null for a sender that is a host, whose routes choose the address."),
   name: about(
     v.nullable(v.string()),
-    "A container or pod as `namespace/name`, in another policy domain with `@CLUSTER` or `@HOST`. Or a host's name.",
+    "A host name, or a container or pod as `namespace/name`, followed by `@CLUSTER` or `@HOST` if it is in another policy domain.",
   ),
   ownNetworks: v.optional(
     about(ownNetworks, "For a container that a policy selects: its networks that policies do not cover."),
@@ -112,12 +121,14 @@ export type NamedEndsView = Json<typeof NamedEndsView>;
 export const NamedEndsView = v.object({
   from: NamedEndView,
   to: v.object({ ...NamedEndView.entries, address: v.string() }),
-  warnings: v.optional(about(v.array(v.string()), "The ends' hosts that get no access until an admin approves them.")),
+  warnings: v.optional(
+    about(v.array(v.string()), "The hosts at either end that have no access until an admin approves them."),
+  ),
 });
 
 export type PolicyAppliedView = Json<typeof PolicyAppliedView>;
 export const PolicyAppliedView = v.object({
-  warnings: v.optional(about(v.array(v.string()), "The hosts that get no access until an admin approves them.")),
+  warnings: v.optional(about(v.array(v.string()), "The hosts that have no access until an admin approves them.")),
   applied: v.array(
     v.object({
       namespace: policyNamespace,
@@ -156,7 +167,7 @@ export const PolicyChangesRequest = v.object({
       clusterPolicies: v.optional(names),
       nodes: v.optional(names),
     }),
-    "Pods and policies as `namespace/name`, the others by name.",
+    "Pods and policies as `namespace/name`, other objects by name.",
   ),
 });
 

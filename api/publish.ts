@@ -2,7 +2,10 @@
 import * as v from "valibot";
 import { about, ChangeView, changed, type Json, word } from "./schema.ts";
 
-const ports = about(word, "Such as `25`, `2222:22` (the host's port first), `53/udp` or `27015-27020/udp`.");
+const ports = about(
+  word,
+  "A port specification such as `25`, `2222:22` (the host's port first), `53/udp` or `27015-27020/udp`.",
+);
 const service = { name: about(word, "The container's name."), network: v.optional(word, "weave"), ports };
 const masquerade = about(v.boolean(), "The container sees this host's address in place of the client's.");
 const mayMove = about(v.boolean(), "The port follows the container's name to any host.");
@@ -15,7 +18,7 @@ export const PublicationView = v.object({
   hostPorts: v.string(),
   masquerade,
   mayMove,
-  target: about(v.optional(v.string()), "The address of the container that gets the connections."),
+  target: about(v.optional(v.string()), "The address of the container that receives the connections."),
   host: about(v.optional(v.string()), "The name of the container's host."),
   problem: about(
     v.optional(v.string()),
@@ -23,7 +26,7 @@ export const PublicationView = v.object({
   ),
   whyIpv4Only: about(
     v.optional(v.string()),
-    "Why the port refuses IPv6 clients. Absent: it serves them, or has no container.",
+    "Why the port rejects IPv6 clients. Absent if it serves them or has no container.",
   ),
   warning: about(
     v.optional(v.string()),
@@ -45,7 +48,7 @@ export const publishRoutes = {
     }),
   },
   "PUT /v1/published": {
-    summary: "Forward ports of this host to a container",
+    summary: "Forward ports on this host to a container",
     request: v.object({
       ...service,
       masquerade: v.optional(masquerade, false),
@@ -55,7 +58,7 @@ export const publishRoutes = {
       ),
       mayMove: v.optional(mayMove, false),
       mayBeAbsent: v.optional(
-        about(v.boolean(), "The container need not run yet. Give `host` or `mayMove` too."),
+        about(v.boolean(), "The container does not have to be running yet. Requires `host` or `mayMove`."),
         false,
       ),
     }),
@@ -63,11 +66,11 @@ export const publishRoutes = {
     errors: [...refusals, "PEER_UNKNOWN", "PEER_AMBIGUOUS"],
   },
   "DELETE /v1/published": {
-    summary: "Stop forwarding ports of this host, and end their connections",
+    summary: "Stop forwarding ports on this host and close their connections",
     request: v.object({ ports }),
     answer: ChangeView,
     errors: ["PUBLISH_INVALID", "PUBLISH_REFUSED"],
   },
   "PUT /v1/published/approvals": { summary: "Let a host publish ports of a container", ...approval },
-  "DELETE /v1/published/approvals": { summary: "Withdraw the approval of published ports", ...approval },
+  "DELETE /v1/published/approvals": { summary: "Revoke approval for published ports", ...approval },
 } as const;

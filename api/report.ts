@@ -10,8 +10,8 @@ export const ReportView = v.object({
   status: StatusView,
   containers: v.array(ContainerView),
   names: NamesView,
-  events: about(v.record(v.string(), integer), "How often each event happened since the router started."),
-  options: about(v.record(v.string(), v.union([v.string(), v.number(), v.boolean()])), "The settings in force."),
+  events: about(v.record(v.string(), integer), "How many times each event has occurred since the router started."),
+  options: about(v.record(v.string(), v.union([v.string(), v.number(), v.boolean()])), "The options in effect."),
   internals: about(v.unknown(), "The state of the router's protocols. It may change with any version."),
   host: v.object({ kernel: v.string(), node: v.string(), cpus: integer, memoryBytes: integer }),
 });

@@ -152,7 +152,7 @@ export const routes = {
     answer: StatusView,
   },
   "GET /v1/ready": {
-    summary: "Check whether this host is ready to forward containers' packets",
+    summary: "Check whether this host is ready to forward container traffic",
     answer: ReadyView,
   },
   ...barrierRoutes,
@@ -162,13 +162,13 @@ export const routes = {
     answer: ReportView,
   },
   "POST /v1/options/compare": {
-    summary: "Check whether the router runs as it would after a launch with these options",
+    summary: "Check whether the router is already running with these options",
     request: LaunchOrders,
     answer: v.object({ same: v.boolean() }),
     errors: ["CONFIG_INVALID", "CONFIG_FILE_UNREADABLE"],
   },
   "PUT /v1/log-level": {
-    summary: "Set the log level until the router ends",
+    summary: "Set the log level until the router exits",
     request: v.object({ level: v.picklist(["debug", "info", "warn", "error"]) }),
     answer: done,
   },
@@ -188,7 +188,7 @@ export const routes = {
   },
   "POST /v1/found": {
     summary:
-      "Found a password mesh without waiting for its missing hosts, or found a mesh again that lost its address records",
+      "Bootstrap a password-protected mesh without waiting for missing hosts, or bootstrap a mesh again after it lost its address records",
     answer: ChangeView,
     errors: ["NOT_A_MEMBER"],
   },
@@ -211,13 +211,13 @@ export const routes = {
     ],
   },
   "DELETE /v1/members/invitations/{id}": {
-    summary: "Cancel an invitation",
+    summary: "Remove an invitation",
     request: v.object({ id: word }),
     answer: ChangeView,
     errors: ["NOT_AN_ADMIN", "INVITATION_UNKNOWN"],
   },
   "POST /v1/members/admit": {
-    summary: "Take back the ejection of a host",
+    summary: "Readmit a removed host",
     request: AdmitRequest,
     answer: ChangeView,
     errors: ["NOT_AN_ADMIN", "PEER_UNKNOWN", "EJECTED_BY_ANOTHER", "ADMISSION_UNKNOWN", "ADMIN_FULL"],
@@ -230,13 +230,13 @@ export const routes = {
   },
   "POST /v1/members/vouch": {
     summary:
-      "Ask an admin to admit a node of a cluster, or the admin that invited the cluster to eject one. The list of members shows the result",
+      "Ask an admin to admit a cluster node, or ask the admin that invited the cluster to remove one. The result appears in the member list",
     request: VouchRequest,
     answer: done,
     errors: ["NOT_A_MEMBER", "INVITATION_UNKNOWN", "ADMIN_FULL", "ADMIN_UNREACHABLE", "NODE_KEY_REFUSED"],
   },
   "POST /v1/members/rename": {
-    summary: "Give a host another name",
+    summary: "Rename a host",
     request: RenameRequest,
     answer: ChangeView,
     errors: ["NOT_AN_ADMIN", "PEER_UNKNOWN", "PEER_AMBIGUOUS", "HOST_NAME_TAKEN", "ADMIN_FULL"],
@@ -261,13 +261,13 @@ export const routes = {
     ],
   },
   "POST /v1/members/accept": {
-    summary: "Agree that this host uses more networks than those for which it joined",
+    summary: "Accept additional networks beyond those that this host joined for",
     request: AcceptRequest,
     answer: ChangeView,
     errors: ["NETWORK_UNKNOWN"],
   },
   "POST /v1/members/eject": {
-    summary: "Eject a host: all members refuse it, and remove its names and labels",
+    summary: "Remove a host. All members then reject it and delete its names and labels",
     request: EjectRequest,
     answer: ChangeView,
     errors: ["NOT_AN_ADMIN", "HOST_IS_ADMIN", "PEER_UNKNOWN"],
@@ -284,35 +284,35 @@ export const routes = {
     errors: ["MESH_HAS_PASSWORD", "NOT_A_MEMBER"],
   },
   "PUT /v1/members/recovery-key": {
-    summary: "Accept the recovery key that another host made. Takes up to 30 seconds",
+    summary: "Trust a recovery key that another host created. Takes up to 30 seconds",
     request: RecoveryKey,
     answer: ChangeView,
     errors: ["MESH_HAS_PASSWORD", "RECOVERY_KEY_UNKNOWN"],
   },
   "POST /v1/stop": {
-    summary: "End the router and the datapath process; containers and state stay",
+    summary: "Stop the router and the datapath process, leaving containers and state in place",
     answer: done,
   },
   "POST /v1/leave": {
-    summary: "Hand over this host's addresses, remove everything from the host, and end the router",
+    summary: "Hand over this host's addresses, remove everything from the host, and stop the router",
     request: v.object({
-      force: v.optional(about(v.boolean(), "Leave although no other host takes the addresses."), false),
+      force: v.optional(about(v.boolean(), "Leave even if no other host takes over the addresses."), false),
     }),
     answer: done,
   },
 
   "GET /v1/trace": {
-    summary: "Find the path to a host, and the reasons against other paths; probes for some seconds",
+    summary: "Find the path to a host and explain why other paths are not used. Probes for several seconds",
     request: TraceRequest,
     answer: TraceView,
     errors: ["PEER_UNKNOWN", "PEER_AMBIGUOUS"],
   },
   "GET /v1/hosts": {
-    summary: "List the hosts with the path to each. Asks the hosts and probes the paths, for up to 12 s",
+    summary: "List the hosts with the path to each. Queries the hosts and probes the paths, for up to 12 s",
     answer: v.array(HostView),
   },
   "GET /v1/hosts/containers": {
-    summary: "List the containers of all hosts. Asks the hosts for their traffic, for up to 2 s",
+    summary: "List containers on all hosts. Queries the hosts for their traffic counters, for up to 2 s",
     answer: v.array(HostContainersView),
   },
   "GET /v1/map": {
@@ -321,23 +321,23 @@ export const routes = {
     answer: MapView,
   },
   "POST /v1/map/link": {
-    summary: "Make a link to the map for a browser on this host",
+    summary: "Create a link to the map for a browser on this host",
     answer: MapLinkView,
     errors: ["MAP_NOT_SERVED"],
   },
   "GET /v1/flows": {
-    summary: "List the connections of this host's containers in the last hour: the 1,000 with the most traffic",
+    summary: "List the 1,000 busiest connections of this host's containers in the last hour",
     request: FlowsRequest,
     answer: FlowsView,
     errors: ["FLOWS_NOT_COUNTED"],
   },
   "GET /v1/flows/week": {
-    summary: "List the distinct connections of the last week, as this host or all hosts have recorded them",
+    summary: "List distinct connections from the last week, as recorded by this host or by all hosts",
     request: FlowRecordsRequest,
     answer: FlowRecordsView,
   },
   "POST /v1/flows/probes": {
-    summary: "Announce test packets of the next 10 s, so that they are not listed as connections",
+    summary: "Announce test packets for the next 10 s, so that they are not listed as connections",
     request: ProbesRequest,
     answer: done,
   },
@@ -347,17 +347,17 @@ export const routes = {
   },
   "GET /v1/events": {
     summary:
-      "Follow events: connections, paths, hosts, addresses, names, drops. A keep-alive comment arrives every 15 s",
+      "Stream events: connections, paths, hosts, addresses, names, drops. A keep-alive comment is sent every 15 s",
     answer: EventView,
     isStream: true,
   },
 
   "GET /v1/containers": {
-    summary: "List attached containers, and containers that are gone and still have addresses",
+    summary: "List attached containers, and removed containers that still have addresses",
     answer: v.array(ContainerView),
   },
   "POST /v1/containers": {
-    summary: "Attach a container. Repeating the request is safe",
+    summary: "Attach a container. This request is idempotent",
     request: AttachRequest,
     answer: withChanged(AttachedView),
     errors: ["ADDRESS_INVALID", "NAME_INVALID", "POLICY_INVALID", "NETWORK_UNKNOWN"],
@@ -373,7 +373,7 @@ export const routes = {
   ...meshAllowlistRoutes,
   "GET /v1/allowlists/suggestion": {
     summary:
-      "Suggest a container's allowlists from this host's record: what it used, or its lists plus what they denied",
+      "Suggest allowlists for a container from this host's flow record, based on what it used or on its current allowlists plus what they denied",
     request: v.object({ container: about(word, "The name of a container, which may have been removed.") }),
     answer: AllowlistSuggestionView,
     errors: ["CONTAINER_UNKNOWN", "FLOWS_NOT_COUNTED"],
@@ -404,7 +404,7 @@ export const routes = {
   ...settingsRoutes,
 
   "GET /v1/ring": {
-    summary: "Wait until the mesh has a ring of addresses",
+    summary: "Wait until the mesh has an address ring",
     answer: done,
   },
   "GET /v1/ipam/explain": {
@@ -427,7 +427,8 @@ export const routes = {
   ...namesRoutes,
 
   "GET /v1/policy": {
-    summary: "Get the policies, with the containers that they match and the connections that each rule allowed here",
+    summary:
+      "Get the policies, with the containers that they match and the connections that each rule allowed on this host",
     request: PolicyStatusRequest,
     answer: PolicyStatusView,
   },
@@ -438,7 +439,7 @@ export const routes = {
     errors: ["POLICY_POD_NOT_FOUND"],
   },
   "POST /v1/policy/objects": {
-    summary: "Apply policies and labels of namespaces to the containers of the mesh that are not pods",
+    summary: "Apply policies and namespace labels to all containers in the mesh other than pods",
     request: v.object({
       manifests: about(
         v.array(v.unknown()),
@@ -446,7 +447,7 @@ export const routes = {
       ),
       removed: removedPolicies,
       approveHosts: v.optional(
-        about(v.boolean(), "Approve the members to whose names a policy gives access for the first time."),
+        about(v.boolean(), "Approve the members whose names a policy grants access to for the first time."),
         true,
       ),
       allowOutdated,
@@ -457,25 +458,25 @@ export const routes = {
   },
   ...planRoutes(policyBytesMax),
   "GET /v1/policy/suggestion": {
-    summary: "Suggest policies that permit the recorded connections of all hosts, and no others",
+    summary: "Suggest policies that allow the recorded connections on all hosts, and no others",
     request: PolicySuggestionRequest,
     answer: PolicySuggestionView,
     errors: ["POLICY_NAMESPACE_UNKNOWN", "HOSTS_OUTDATED"],
   },
   "DELETE /v1/policy/objects/{namespace}/{name}": {
-    summary: "Delete a policy on all hosts of the mesh",
+    summary: "Delete a policy on all hosts in the mesh",
     request: v.object({ namespace: word, name: word }),
     answer: ChangeView,
     errors: ["POLICY_UNKNOWN", "POLICY_OF_KUBERNETES"],
   },
   "DELETE /v1/policy/cluster-policies/{name}": {
-    summary: "Delete a ClusterNetworkPolicy on all hosts of the mesh",
+    summary: "Delete a ClusterNetworkPolicy on all hosts in the mesh",
     request: v.object({ name: word }),
     answer: ChangeView,
     errors: ["POLICY_UNKNOWN", "POLICY_OF_KUBERNETES"],
   },
   "PUT /v1/policy/kubernetes": {
-    summary: "Replace all objects that policies depend on. They are in force when the router answers",
+    summary: "Replace all objects that policies depend on. They are enforced by the time the router responds",
     request: PolicyObjectsRequest,
     bodyBytesMax: policyBytesMax,
     answer: PolicyRefusalsView,
@@ -488,7 +489,7 @@ export const routes = {
   },
 
   "POST /v1/cni": {
-    summary: "Serve a call of a CNI plugin",
+    summary: "Handle a call from a CNI plugin",
     request: CniRequest,
     // The request of the CNI command GC names every container of the host twice.
     bodyBytesMax: 4 * mib,
@@ -496,14 +497,17 @@ export const routes = {
     otherAnswers: {
       202: {
         description:
-          "The plugin must run the program `weave-run` (a header) with CNI_COMMAND `weave-command`, CNI_CONTAINERID `weave-container` and CNI_IFNAME `weave-interface`, with this body as its input. Then it repeats the request, with the result as `delegated` and the header `weave-carried` as `carried`.",
+          "The plugin must run the program `weave-run` (a header) with CNI_COMMAND `weave-command`, CNI_CONTAINERID `weave-container` and CNI_IFNAME `weave-interface`, with this body as its input. Then it repeats the request, with the result as `delegated` and the `weave-carried` header as `carried`.",
         answer: v.looseObject({}),
       },
-      422: { description: "The call failed; the body is the error of the CNI specification.", answer: CniError },
+      422: {
+        description: "The call failed; the body is an error in the format of the CNI specification.",
+        answer: CniError,
+      },
     },
   },
   "POST /v1/netavark": {
-    summary: "Serve a call of podman's network plugin, as netavark's plugin API 1.0.0 describes it",
+    summary: "Handle a call from the podman network plugin, as defined by netavark plugin API 1.0.0",
     request: NetavarkRequest,
     // podman sends every alias and every published port of a container, with a hundred bytes each.
     bodyBytesMax: 16 * mib,
@@ -511,7 +515,7 @@ export const routes = {
     otherAnswers: { 422: { description: "The call failed.", answer: v.object({ error: v.string() }) } },
   },
   "POST /{call}": {
-    summary: "Serve a call of Docker's remote driver protocol, such as NetworkDriver.Join",
+    summary: "Handle a Docker remote driver call, such as NetworkDriver.Join",
     request: v.looseObject({ call: word }),
     // Docker sends every port of a container, with a hundred bytes each.
     bodyBytesMax: 16 * mib,

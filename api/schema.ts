@@ -25,7 +25,7 @@ export const done = v.object({ done: v.literal(true) });
  * The field `changed` in the answer to an idempotent request. It is false if the requested state existed already
  * (docs/design/router.md#idempotent-commands).
  */
-export const changed = about(v.boolean(), "False: it was already so.");
+export const changed = about(v.boolean(), "False if nothing needed to change.");
 export const ChangeView = v.object({ changed });
 
 export function withChanged<const Entries extends v.ObjectEntries>({ entries }: { readonly entries: Entries }) {

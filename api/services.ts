@@ -10,13 +10,13 @@ const ReplicaView = v.object({
   addresses: about(v.array(v.string()), "The replica's own addresses. Empty if it is stopped."),
   state: about(
     v.picklist(["ready", "unhealthy", "stopping", "unreachable", "stopped"]),
-    "Only a `ready` replica gets new connections. `unhealthy` includes a container that is paused, or whose health check has not passed yet. `unreachable` refers to the replica's host.",
+    "Only a `ready` replica receives new connections. `unhealthy` includes a container that is paused, or whose health check has not passed yet. `unreachable` refers to the replica's host.",
   ),
 });
 
 export type ServiceView = Json<typeof ServiceView>;
 const ServiceView = v.object({
-  name: about(v.string(), "The name as in the label `weave.service`, such as `web`."),
+  name: about(v.string(), "The name from the `weave.service` label, such as `web`."),
   dnsName: about(v.string(), "Such as `web.weave.internal`."),
   network: v.string(),
   address: about(v.nullable(v.string()), "The service's address for this host's containers. Null if it has none."),

@@ -16,7 +16,7 @@ export const VersionView = v.object({
   version: v.string(),
   protocol: about(
     v.object({ min: integer, max: integer }),
-    "The versions of the control protocol that the router speaks.",
+    "The versions of the control protocol that the router supports.",
   ),
 });
 
@@ -28,29 +28,29 @@ export const RouterView = v.object({
   key: about(v.string(), "The public key of the router's identity, in hex."),
   pid: integer,
   uptimeMs: v.number(),
-  roundTripMs: about(v.number(), "An estimate of the time for an answer from the slowest host. Add it to time limits."),
-  longestStallMs: about(v.number(), "The longest time within the last ten minutes in which the router did not run."),
+  roundTripMs: about(v.number(), "The estimated response time of the slowest host. Add it to timeouts."),
+  longestStallMs: about(v.number(), "The longest pause in the router's execution during the last ten minutes."),
   encryption: v.boolean(),
   admission: MembersView.entries.admission,
   connectionLimit: about(integer, "The maximum number of control connections; 0: no limit."),
   sparse: about(v.boolean(), "The mesh has more hosts than the limit, so not every host is connected to every other."),
   port: integer,
   mtu: integer,
-  configuredRange: about(v.string(), "The option `ipalloc-range`. The mesh's range is `ipam.range`."),
+  configuredRange: about(v.string(), "The `ipalloc-range` option. The mesh's range is `ipam.range`."),
   bridge: v.string(),
   stateDirectory: v.string(),
-  logFile: about(v.nullable(v.string()), "Null: the log goes to standard error."),
+  logFile: about(v.nullable(v.string()), "Null if the log goes to standard error."),
   policy: PolicyStateView,
-  features: about(v.record(v.string(), v.string()), "A status line for people from each feature, by feature name."),
+  features: about(v.record(v.string(), v.string()), "A human-readable status line from each feature, by feature name."),
   fenced: about(
     v.nullable(v.string()),
-    "Why this router allocates and publishes nothing: another router has the same identity. Null if it is not fenced.",
+    "Why this router is not allocating or publishing anything: another router has the same identity. Null if it is not fenced.",
   ),
   excluded: about(v.nullable(v.string()), "Why the mesh does not accept this host, and what to do."),
-  warnings: about(v.array(v.string()), "Problems that an operator should look at, a sentence each."),
+  warnings: about(v.array(v.string()), "Problems that need an operator's attention, one sentence each."),
   warningCounts: about(
     v.array(v.object({ kind: v.picklist(warningKinds), count: integer })),
-    "How many of the warnings each part of the router has. Kinds without warnings are left out.",
+    "The number of warnings from each part of the router. Kinds without warnings are omitted.",
   ),
 });
 
@@ -61,7 +61,7 @@ export const PeerView = v.object({
   key: v.string(),
   self: v.boolean(),
   reachable: v.boolean(),
-  stale: about(v.boolean(), "The host's router does not answer, but its datapath process does."),
+  stale: about(v.boolean(), "The host's router is not responding, but its datapath process is."),
   underlay: v.nullable(v.string()),
   connections: v.array(v.object({ id: v.string(), name: v.string(), remote: v.string(), outbound: v.boolean() })),
 });
@@ -69,7 +69,7 @@ export const PeerView = v.object({
 export type FastTrafficView = Json<typeof FastTrafficView>;
 /** The VXLAN traffic to and from a peer on the fast path, and the results of that path's probes. */
 export const FastTrafficView = v.object({
-  bytesIn: about(v.nullable(integer), "Bytes received since the two hosts last agreed on the fast path."),
+  bytesIn: about(v.nullable(integer), "Bytes received since the two hosts last negotiated the fast path."),
   bytesOut: v.nullable(integer),
   probes: integer,
   probesLost: integer,
@@ -83,17 +83,17 @@ export const ConnectionView = v.object({
   outbound: v.boolean(),
   state: about(
     v.picklist(["connecting", "pending", "established", "retrying", "failed", "stale", "not-needed"]),
-    "pending: not yet accepted by both hosts; retrying: the last attempt failed; failed: needs an operator; stale: gone, while the peer's datapath answers; not-needed: the target has no free connection, and other hosts lead to it.",
+    "pending: not yet accepted by both hosts; retrying: the last attempt failed; failed: needs an operator; stale: disconnected, but the peer's datapath is responding; not-needed: the target has no free connection, and it is reachable through other hosts.",
   ),
   id: v.nullable(v.string()),
   name: v.nullable(v.string()),
   oneWay: about(
     v.boolean(),
-    "Connections can be opened in one direction only: from this host if `outbound` is true, and else from the peer.",
+    "Connections can be opened in one direction only: from this host if `outbound` is true, otherwise from the peer.",
   ),
   translated: about(v.boolean(), "The host that dialled is behind a NAT, which explains `oneWay`."),
   clockAheadMs: about(v.nullable(integer), "The peer's clock minus this host's."),
-  reason: about(v.string(), "Why the connection failed or was refused; empty: no reason known."),
+  reason: about(v.string(), "Why the connection failed or was rejected. Empty if the reason is unknown."),
   reasonCode: about(
     v.nullable(v.string()),
     "The code of `reason`, such as `self` or `unreachable`; null without a reason.",
@@ -108,7 +108,7 @@ export type SharedAddressView = Json<typeof SharedAddressView>;
 export const SharedAddressView = v.object({
   target: v.string(),
   host: v.string(),
-  sharedBy: about(v.nullable(v.string()), "The host on which a user gave the address. Null if that is this host."),
+  sharedBy: about(v.nullable(v.string()), "The host on which a user specified the address. Null if that is this host."),
 });
 
 export type UplinkView = Json<typeof UplinkView>;
@@ -118,7 +118,7 @@ export const UplinkView = v.object({
   family: v.picklist(["IPv4", "IPv6"]),
   state: about(
     v.picklist(["in-use", "unanswered", "dead", "standby"]),
-    "unanswered: the uplink is in use, but no member answers through any uplink; dead: members answer only through a less preferred uplink; standby: not needed, and not tested.",
+    "unanswered: the uplink is in use, but no member responds through any uplink; dead: members respond only through a less preferred uplink; standby: not needed, and not tested.",
   ),
 });
 
@@ -136,14 +136,14 @@ export type OtherMeshView = Json<typeof OtherMeshView>;
 export const OtherMeshView = v.object({
   meshId: v.string(),
   hosts: about(v.array(v.string()), "Its hosts that are connected or tried to connect."),
-  advice: about(v.string(), "How to make one mesh of the two."),
+  advice: about(v.string(), "How to merge the two meshes."),
 });
 
 export type IpamView = Json<typeof IpamView>;
 export const IpamView = v.object({
   state: v.picklist(["idle", "awaiting-ring", "confirming", "ready", "quarantined", "unconfirmed", "left"]),
-  detail: about(v.string(), "The state in a sentence, and what to do."),
-  missing: about(v.array(v.string()), "The hosts that must answer before the mesh is founded; at most 16."),
+  detail: about(v.string(), "A one-sentence description of the state, and what to do."),
+  missing: about(v.array(v.string()), "The hosts that must respond before the mesh is bootstrapped; at most 16."),
   range: v.nullable(v.string()),
   mode: about(
     v.nullable(v.picklist(["bridged", "routed"])),
@@ -155,7 +155,7 @@ export const IpamView = v.object({
   allocated: about(integer, "The number of addresses that this host allocated."),
   takeoverAwaits: about(
     v.array(v.object({ id: v.string(), name: v.string() })),
-    "The members that must answer before this admin takes the addresses of ejected hosts.",
+    "The members that must respond before this admin reclaims the addresses of removed hosts.",
   ),
   disputed: about(
     v.array(v.string()),
@@ -163,7 +163,7 @@ export const IpamView = v.object({
   ),
   duplicates: about(
     v.array(v.object({ address: v.string(), hosts: v.array(v.object({ id: v.string(), name: v.string() })) })),
-    "Addresses that containers of several reachable hosts have.",
+    "Addresses that are in use by containers on more than one reachable host.",
   ),
   otherMeshes: v.array(OtherMeshView),
   owners: v.array(
@@ -187,12 +187,12 @@ export type GossipView = Json<typeof GossipView>;
 /** A summary of the gossip protocol's state. `GET /v1/report` has more details, in the field `internals`. */
 export const GossipView = v.object({
   quarantined: about(counters, "Invalid records, which the router ignores, by channel."),
-  refused: about(counters, "Records above the router's limits, by channel. Other hosts send them again."),
+  refused: about(counters, "Records above the router's limits, by channel. Other hosts will resend them."),
   queueBytes: integer,
   slowNeighbours: integer,
   overBudget: about(
     v.array(v.string()),
-    "The hosts whose messages were delayed in the last minute, because they exceeded a budget.",
+    "The hosts whose messages were delayed in the last minute, because they exceeded a rate limit.",
   ),
   counters,
 });
@@ -220,9 +220,9 @@ export const PathView = v.object({
   rttMicros: about(v.nullable(v.number()), "The round trip to the peer; null: not measured."),
   loss: about(
     v.nullable(v.number()),
-    "The packet loss towards the peer in the last minute, from 0 to 1. Null if it was not measured, as without traffic.",
+    "The packet loss towards the peer in the last minute, from 0 to 1. Null if it was not measured, for example because there was no traffic.",
   ),
-  silent: about(v.optional(v.boolean()), "Only for a relayed path: the peer does not answer through the relay."),
+  silent: about(v.optional(v.boolean()), "Only for a relayed path: the peer is not responding through the relay."),
 });
 
 export type DatapathPeerView = Json<typeof DatapathPeerView>;
@@ -235,17 +235,20 @@ export const DatapathPeerView = v.object({
     "As in `PathView`; idle: the first packet opens a path; none: no path works.",
   ),
   via: about(v.nullable(v.string()), "The relay."),
-  why: about(v.string(), "The reason for the path."),
+  why: about(v.string(), "Why this path was chosen."),
   suite: about(v.nullable(v.string()), "The cipher of the session; null: there is no session."),
-  refusal: about(v.nullable(v.picklist(["no-common-suite"])), "Why the hosts cannot agree on a session."),
-  mtu: about(v.nullable(integer), "Bytes of the largest datagram to the peer or its relay, with its IP header."),
+  refusal: about(v.nullable(v.picklist(["no-common-suite"])), "Why the hosts cannot negotiate a session."),
+  mtu: about(
+    v.nullable(integer),
+    "The size in bytes of the largest datagram to the peer or its relay, including its IP header.",
+  ),
   mtuState: about(
     v.nullable(v.string()),
     "The state of path MTU discovery: `base` (not probed yet, 1,280 bytes), `searching` or `complete`.",
   ),
   rttMicros: v.nullable(v.number()),
   echoMs: about(v.nullable(v.number()), "Milliseconds since the peer last answered a direct probe."),
-  candidates: about(v.array(PathView), "All paths: the fast one, the direct ones, and those through relays."),
+  candidates: about(v.array(PathView), "All paths: the fast path, direct paths and relayed paths."),
   framesIn: integer,
   framesOut: integer,
   bytesIn: integer,
@@ -254,11 +257,11 @@ export const DatapathPeerView = v.object({
   relayedBytes: integer,
   relayedForBytes: about(integer, "Bytes that this host relayed for the peer."),
   probes: about(integer, "Heartbeats that probed the direct path."),
-  probesLost: about(integer, "Probes without an answer when the next one was due."),
+  probesLost: about(integer, "Probes that were still unanswered when the next one was due."),
   drops: about(counters, "Dropped packets from or to the peer, by reason."),
   fast: about(
     v.nullable(FastTrafficView),
-    "The traffic on the kernel's fast path, which the other counters leave out. Null if the kernel carries nothing.",
+    "The traffic on the kernel's fast path, which the other counters exclude. Null if the kernel carries nothing.",
   ),
 });
 
@@ -266,27 +269,30 @@ export type FloodFilterView = Json<typeof FloodFilterView>;
 const FloodFilterView = v.object({
   mode: about(v.picklist(["nftables", "xdp", "off"]), "The value of --flood-filter."),
   xdpInterfaces: about(v.array(v.string()), "The interfaces that run the XDP program."),
-  problem: about(v.nullable(v.string()), "Why the filter, or its XDP program, does not run."),
-  flooded: about(v.array(v.string()), "This host's addresses that strangers flooded within the last ten seconds."),
-  dropped: about(integer, "Strangers' packets that the filter dropped."),
+  problem: about(v.nullable(v.string()), "Why the filter, or its XDP program, is not running."),
+  flooded: about(
+    v.array(v.string()),
+    "This host's addresses that unknown senders flooded within the last ten seconds.",
+  ),
+  dropped: about(integer, "Packets from unknown senders that the filter dropped."),
 });
 
 export type DatapathView = Json<typeof DatapathView>;
 export const DatapathView = v.object({
   running: v.boolean(),
   pid: v.nullable(integer),
-  starts: about(integer, "How often this router started the process."),
+  starts: about(integer, "How many times this router has started the process."),
   macs: integer,
   drops: about(counters, "Packets that weave's rules, programs, queues and datapath process dropped, by reason."),
   floodFilter: FloodFilterView,
   suites: about(v.array(v.string()), "The ciphers that this host accepts, best first."),
   cryptoLibrary: about(
     v.nullable(v.string()),
-    "The library for AES-256-GCM and ChaCha20-Poly1305: BoringSSL or OpenSSL; null: the process does not run.",
+    "The library for AES-256-GCM and ChaCha20-Poly1305: BoringSSL or OpenSSL; null: the process is not running.",
   ),
   relayKbits: about(
     v.nullable(integer),
-    "The limit for relayed traffic, in kilobits a second; 0: no relaying; null: no limit.",
+    "The limit for relayed traffic, in kilobits per second; 0: no relaying; null: no limit.",
   ),
   totals: counters,
   peers: v.array(DatapathPeerView),
@@ -301,7 +307,7 @@ export const StatusView = v.object({
   sharedAddresses: v.array(SharedAddressView),
   uplinks: about(
     v.array(UplinkView),
-    "For each IP family in which the router can choose among uplinks: all of them, best first.",
+    "All uplinks, best first, for each IP family in which the router has a choice of uplinks.",
   ),
   ipam: IpamView,
   gossip: GossipView,
