@@ -18,7 +18,7 @@ const [self, other] = ["a", "b"].map((digit) => digit.repeat(64)) as [PeerKey, P
 
 interface Host {
   /** `waiting`: no admin has admitted the host yet. */
-  readonly standing: "member" | "ejected" | "waiting";
+  readonly standing: "member" | "removed" | "waiting";
   readonly isFenced: boolean;
   /** Of a request that arrives, or that waits in the allocator. */
   readonly kind: RouterRequest["kind"];
@@ -32,7 +32,7 @@ function machinesOf({ standing, isFenced, kind }: Host, releasable: readonly Pee
     idOf: (peer: PeerKey) => peer[0],
     members: {
       isMember: (peer: PeerKey) => peer === self && standing === "member",
-      formerMembers: () => (standing === "ejected" ? [self, other] : [other]),
+      formerMembers: () => (standing === "removed" ? [self, other] : [other]),
       mayTakeOver: (peer: PeerKey) => releasable.includes(peer),
       status: () => ({ hosts, admission: "invitation" }),
     },
@@ -51,7 +51,7 @@ function describeReply(reply: IpamReply | undefined): string {
   return reply.ok ? "done at once" : reply.code;
 }
 
-const ejected: Host = { standing: "ejected", isFenced: false, kind: "allocate" };
+const ejected: Host = { standing: "removed", isFenced: false, kind: "allocate" };
 
 testVariants("an ejected host gives out no address", outcomeOf, ejected, "NOT_A_MEMBER", [
   ["standing", "member", "handled"],
