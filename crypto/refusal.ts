@@ -15,7 +15,7 @@ export const refusalMeanings = {
   /** Another peer of the mesh with another key has the same short id, the last four bytes of its id. */
   "duplicate-id": `another host has the same short id. On the rejected host, run ${newIdentityRemedy}`,
   /** Two running hosts have proved that they own the same identity key. */
-  "cloned-identity": `two running hosts have the same identity. On the cloned host, run ${newIdentityRemedy}`,
+  "cloned-identity": `two running hosts have the same identity. On the copy, run ${newIdentityRemedy}`,
   /** The two sides belong to meshes that were created independently. */
   "other-mesh": "the two hosts belong to different meshes: reset one of them to join the other",
   /** The hosts were launched with different address ranges, and neither has begun to allocate addresses. */

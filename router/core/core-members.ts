@@ -83,7 +83,7 @@ export function replyIfOwner({ self, ipam }: Machines, { kind }: RouterRequest):
  */
 export function replyIfFenced({ mesh }: Machines, { kind }: RouterRequest): IpamReply | undefined {
   if (!mesh.isFenced || !["allocate", "claim", "share", "found", "leave"].includes(kind)) return undefined;
-  const message = `another host is using this host's identity. On the cloned host, run ${newIdentityRemedy}`;
+  const message = `another host is using this host's identity. On the copy, run ${newIdentityRemedy}`;
   // `leave` succeeds without handing the addresses to another host, because the twin owns the same addresses.
   return kind === "leave" ? { ok: true, done: true } : { ok: false, code: "ROUTER_FENCED", message };
 }

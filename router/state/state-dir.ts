@@ -160,7 +160,7 @@ function assertSameMachine(path: string, remembered: HardwareFacts, found: Hardw
   };
   throw apiError(
     "IDENTITY_MACHINE_CHANGED",
-    `${path} was created on another machine (${changed.join(" and ")} changed). If the original machine no longer exists, or this is the same machine with new hardware, run weave launch --identity keep. If this is a clone of a machine that is still running, run ${newIdentityRemedy}`,
+    `${path} was created on another machine (${changed.join(" and ")} changed). If the original machine no longer exists, or this is the same machine with new hardware, run weave launch --identity keep. If this is a copy of a machine that is still running, run ${newIdentityRemedy}`,
     facts,
   );
 }
