@@ -89,7 +89,7 @@ test("a configuration that cannot be read is an error of its own", async () => {
 test("addresses without an interface, and new containers, wait for a router", async () => {
   const later = {
     status: 1,
-    output: { cniVersion: "1.0.0", code: 11, msg: expect.stringMatching(/no router answers/) },
+    output: { cniVersion: "1.0.0", code: 11, msg: expect.stringMatching(/cannot connect to the router/) },
   };
   expect(await call(join(directory, "weave-ipam"), "DEL", network)).toMatchObject(later);
   expect(await weaveNet("ADD", network)).toMatchObject(later);

@@ -76,10 +76,10 @@ inline int run(const std::string &command, const std::string &netns) {
     if (!ask("/v1/netavark", request, answer)) return removeAlone(input);
   } else if (!askWhenStarted(request, answer)) {
     const std::string why = strerror(errno);
-    return fail("no router answers on " + socketPath() + ": " + why + ". Start it with weave launch");
+    return fail("cannot connect to the router at " + socketPath() + ": " + why + ". Start it with weave launch");
   }
   if (answer.status != 200 && answer.status != 422)
-    return fail("the router answered with status " + std::to_string(answer.status) + ": " + answer.body);
+    return fail("the router responded with status " + std::to_string(answer.status) + ": " + answer.body);
   print(answer.body);
   return answer.status == 200 ? 0 : 1;
 }

@@ -105,7 +105,7 @@ int runPlugin(const std::string &name, Variables changed, const std::string &inp
  */
 int removeAlone(const std::string &config) {
   const int error = removeInterface(environment("CNI_CONTAINERID"), environment("CNI_IFNAME"));
-  if (error != 0) return fail(config, kTryLater, "no router answers, and the interface stays", strerror(error));
+  if (error != 0) return fail(config, kTryLater, "cannot connect to the router or remove the interface", strerror(error));
   const std::string type = valueOf(valueOf(config, "ipam"), "type");
   // There is nothing to release without a delegated IPAM plugin. That includes a configuration that names weave-net as
   // its own IPAM plugin: it would run itself endlessly, so ADD has refused it.
@@ -157,7 +157,7 @@ int main(int count, char **arguments) {
     Answer answer;
     if (!ask("/v1/cni", request + brought + "}", answer)) {
       if (command == "DEL" && program == "weave-net") return removeAlone(config);
-      return fail(config, command == "STATUS" ? kNotAvailable : kTryLater, "no router answers on " + socketPath(),
+      return fail(config, command == "STATUS" ? kNotAvailable : kTryLater, "cannot connect to the router at " + socketPath(),
                   std::string(strerror(errno)) + "; start the router with weave launch, or check it with weave status");
     }
     if (answer.status == 200 || answer.status == 422) {
@@ -166,7 +166,7 @@ int main(int count, char **arguments) {
     }
     if (answer.status != 202) {
       return fail(config, command == "STATUS" ? kNotAvailable : kTryLater,
-                  "the router answered with status " + std::to_string(answer.status), answer.body);
+                  "the router responded with status " + std::to_string(answer.status), answer.body);
     }
     std::string output;
     const std::string ran = answer.header("weave-command");
@@ -178,5 +178,5 @@ int main(int count, char **arguments) {
               ",\"status\":" + std::to_string(status) + ",\"output\":" + quoted(output) + "}";
   }
   return fail(config, kTryLater, "the router asked the plugin to run too many other plugins",
-              "are plugin and router of the same release?");
+              "check that the plugin and the router are the same version");
 }

@@ -162,7 +162,7 @@ test("without a router containers keep their network and can end, and none start
   await ok("host1", "systemctl stop weave");
   await serves(address);
   for (const line of [`podman run --rm --network mesh ${webImage} true`, "podman network create -d weave other"])
-    expect(await failure("host1", line)).toMatch(/no router answers.*weave launch/);
+    expect(await failure("host1", line)).toMatch(/cannot connect to the router.*weave launch/);
   expect(await ok("host1", "podman rm -f -t0 web 2>&1")).toBe("web");
   await ok("host1", "systemctl start weave; weave status --ready --wait 60s");
 });

@@ -281,7 +281,7 @@ test("podman: a refused container gets nothing, and an address is free when its 
   expect(await refusal(container("d", { static_ips: ["10.48.0.0"] }))).toContain("10.32.0.0/13");
   expect(await refusal(container("d", fixed))).toContain("10.32.8.8");
   expect(await refusal(container("d"), ["_CONTAINERS_ROOTLESS_UID=1000"])).toContain("rootless");
-  expect(await refusal(container("d"), withoutRouter)).toMatch(/no router answers.*weave launch/);
+  expect(await refusal(container("d"), withoutRouter)).toMatch(/cannot connect to the router.*weave launch/);
   await sh("h1", "mkdir /run/weave/stopped; ln -s ../endpoints /run/weave/stopped");
   await netavark(["teardown", first.path], container("c", fixed), withoutRouter);
   for (const pod of [first, second]) expect(await sh(pod, "ip link")).not.toContain("eth0");

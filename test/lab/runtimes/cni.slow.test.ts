@@ -65,7 +65,7 @@ describe("errors have the specification's numbers, and name what is wrong", () =
     ["a key that means nothing here", { ...add, config: network({ vlan: 7 }) }, 2, /vlan.*7/],
     ["a translation by another plugin's gateway", { ...add, config: masqueradedElsewhere }, 2, /ipMasq/],
     ["CHECK without a result", { ...add, command: "CHECK", config: network() }, 7, /prevResult/],
-    ["no router", { ...add, environment, config: network() }, 11, /no router/],
+    ["no router", { ...add, environment, config: network() }, 11, /cannot connect to the router/],
     ["STATUS without a router", { command: "STATUS", environment, config: network() }, 50, /router/],
   ];
   test.each(table)("%s", async (_, request, code, text) => {
