@@ -215,6 +215,15 @@ describe("a grant", () => {
   });
 });
 
+test.each([
+  ["a misspelt host gets a suggestion", "vsp: {}", 'no host named "vsp" has joined yet; did you mean "vps"?'],
+  ["a member that the file lists is not suggested", "vsp: {}, vps: {}", 'no host named "vsp" has joined yet'],
+])("%s", (_, hosts, reason) => {
+  expect(plan(`hosts: { ${hosts} }`).waiting).toEqual([
+    { waitsFor: "vsp", text: `vsp: its settings are pending because ${reason}` },
+  ]);
+});
+
 describe("discovery", () => {
   const file = (key = "") =>
     `hosts: { vps: { ${key && `key: ${key}`} }, home: { discovery: { weave: { approve: [vps] } } } }`;

@@ -11,6 +11,7 @@ import { objectsIn } from "../../features/policy/objects/shared-values.ts";
 import { trustedNamesOf } from "../../features/policy/objects/trusted-names.ts";
 import { type PublishedService, readPorts } from "../../features/publish/ports.ts";
 import { destinationsOverlap } from "../../features/subnet-routes/destinations.ts";
+import { similarWord } from "../similar-word.ts";
 import type { ReadFile } from "./read.ts";
 import type { Host, Port } from "./schema.ts";
 
@@ -54,13 +55,26 @@ export function findMember(file: ReadFile, mesh: MeshState, name: string): Membe
       reason: `the key listed for ${name} belongs to host ${withKey.name}. Correct the file, or run weave host rename`,
     };
   const [member, ...namesakes] = activeMembers(mesh).filter((candidate) => sameName(candidate.name, name));
-  if (member === undefined) return { member, reason: `no host named ${name} has joined yet` };
+  if (member === undefined) return { member, reason: unknownHostReason(file, mesh, name) };
   if (namesakes.length > 0)
     return {
       member: undefined,
       reason: `several hosts are named ${name}. Run weave host rename, or add the host's key to the file`,
     };
   return { member, isTrusted: hasTrustedKey(mesh, member) || member.state === "admin" };
+}
+
+/**
+ * A file may name a host that joins later, so an unknown name is not an error. Members that have an entry of their own
+ * are never suggested: in a file with web1 and web2, web3 is the next host and not a typo.
+ */
+function unknownHostReason(file: ReadFile, mesh: MeshState, name: string): string {
+  const unlisted = activeMembers(mesh).filter((member) => hostIn(file, member.name) === undefined);
+  const similar = similarWord(
+    name.toLowerCase(),
+    unlisted.map((member) => member.name.toLowerCase()),
+  );
+  return `no host named "${name}" has joined yet${similar === undefined ? "" : `; did you mean "${similar}"?`}`;
 }
 
 /** Whether `weave apply --trust` has stored the member's key with its present name. */

@@ -98,7 +98,7 @@ test("a mesh file that confines a host still reports that the host does not enfo
   const { status, stdout, stderr } = await attempt("h1", `weave apply -f ${file}`);
   expect(stdout).toMatch(/h3: confinement.*! h3 has failed/s);
   expect(stderr).toContain(
-    "this confinement has no effect yet, and you will need to apply the file again, because no host named h33 has joined yet",
+    'this confinement has no effect yet, and you will need to apply the file again, because no host named "h33" has joined yet',
   );
   expect([status, await open()]).toEqual([1, "h3"]);
 });
