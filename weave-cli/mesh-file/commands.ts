@@ -2,8 +2,6 @@
 
 import { WeaveClient } from "../../api/client.ts";
 import { checkOutdated } from "../../api/feature-level.ts";
-import type { PolicyAppliedView } from "../../api/policy.ts";
-import { policyIdOf } from "../../api/policy-types.ts";
 import type { RequestOf } from "../../api/routes.ts";
 import { escapeControls } from "../../base/printable.ts";
 import { sharedValuesOf } from "../../features/policy/mesh-objects.ts";
@@ -111,8 +109,8 @@ function applyManifests(client: WeaveClient, manifests: readonly ManifestDocumen
   return withManifests(client, manifests, options, (edit) =>
     makeEdit(client, edit, options, async () => {
       const answer = await client.call("POST /v1/policy/objects", { manifests: edit.manifests, allowOutdated });
-      const notes = [...idleLines(answer), ...(answer.warnings ?? []).map((text) => `! ${text}`)];
-      return { fields: { ...noRemarks, warnings: warningsIn(answer) }, notes };
+      const warnings = warningsIn(answer);
+      return { fields: { ...noRemarks, warnings }, notes: warnings.map((text) => `! ${text}`) };
     }),
   );
 }
@@ -138,20 +136,6 @@ async function withManifests<Result>(
   } catch (error) {
     throw withLocation(error, manifests);
   }
-}
-
-/**
- * @example
- * ! shop/db selects no container yet, so it restricts nothing. Give one these labels in Docker or podman, or run on its host:
- *     weave attach --namespace shop --label app=db CONTAINER
- */
-function idleLines({ applied }: PolicyAppliedView): readonly string[] {
-  return applied
-    .filter(({ selected }) => selected === 0)
-    .flatMap((policy) => [
-      `! ${policyIdOf(policy)} selects no container yet, so it restricts nothing. Give one these labels in Docker or podman, or run on its host:`,
-      `    weave attach --namespace ${policy.namespace || "NAMESPACE"} --label ${policy.labels.join(" --label ") || "KEY=VALUE"} CONTAINER`,
-    ]);
 }
 
 /** All restrictions are awaited. A host that the plan has confined need only confirm the policies. */

@@ -145,8 +145,12 @@ async function run(
 /** Returns the warnings in the router's answer to a change. */
 export function warningsIn(answer: unknown): readonly string[] {
   const { warnings = [], applied = [] } = answer as Partial<PolicyAppliedView & { warnings: readonly string[] }>;
-  const idle = applied.filter(({ selected }) => selected === 0).map(policyIdOf);
-  return [...warnings, ...idle.map((id) => `the policy ${id} selects no container yet, so it restricts nothing`)];
+  return [...applied.filter(({ selected }) => selected === 0).map(idleWarning), ...warnings];
+}
+
+function idleWarning(policy: PolicyAppliedView["applied"][number]): string {
+  const flags = `--namespace ${policy.namespace || "NAMESPACE"} --label ${policy.labels.join(" --label ") || "KEY=VALUE"}`;
+  return `policy ${policyIdOf(policy)} does not select any containers yet, so it restricts nothing. Label a container in Docker or podman, or run this on its host: weave attach ${flags} CONTAINER`;
 }
 
 /** @throws NOT_AN_ADMIN, and the errors of `readMesh` and `buildExport` */

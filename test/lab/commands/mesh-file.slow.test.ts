@@ -163,7 +163,7 @@ test("apply prints the warnings of the single commands", async () => {
   writeFileSync(pathOf("other.yaml"), JSON.stringify({ version: 1, hosts, policies: [policy] }));
   const { status, stdout, stderr } = await attempt(home, `apply -f ${pathOf("other.yaml")} --trust ${office}`);
   expect(status, stdout + stderr).toBe(0);
-  expect(stderr).toContain("warning: the policy shop/typo selects no container");
+  expect(stderr).toContain("warning: policy shop/typo does not select any containers");
   expect(stderr).toMatch(/warning: the name h1c1\S* no longer resolves to container/);
   await weave(home, `apply --prune -f ${file()} --trust ${home}`);
   await expectNoDifference([office]);
