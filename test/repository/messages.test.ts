@@ -29,7 +29,7 @@ const value = "VALUE";
 
 /** Words of the sentence that follow `weave` or a command with subcommands. Add yours if the test takes it for a command. */
 const prose = new Set(
-  "and closed command cuts give here is itself mesh on or recovery router runs says shows speaks then there was without".split(
+  "and can closed command cuts give here in is itself mesh on or recovery router runs says shows speaks supports then there to was without".split(
     " ",
   ),
 );

@@ -82,7 +82,7 @@ export async function rotate(options: OutputOptions): Promise<void> {
     options,
     { changed: true, ...key },
     ({ fingerprint }) =>
-      `this host is now the only admin. On every other host, run:\n\n  weave admin trust ${fingerprint}\n\nUntil you do, each host still trusts the old phrase and the old admins. weave status lists these hosts under Restrictions.\n\n${reviewAdvice}`,
+      `this host is now the only admin. On every other host, run:\n\n  weave admin trust ${fingerprint}\n\nUntil you do, each host still trusts the old phrase and the old admins. Run weave status to see these hosts, under Restrictions.\n\n${reviewAdvice}`,
   );
   await warnIfAdminNode(client);
 }
