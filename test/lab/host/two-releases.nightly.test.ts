@@ -71,7 +71,7 @@ test("an older host enforces the upgraded admin's policy, and the admin still do
 
 test("an older host obeys the upgraded admin", async () => {
   await lab.ok("h1", weave, "host", "rm", "h4");
-  await expect.poll(() => lab.ok("h3", "weave", "host", "ls"), { timeout: 60_000 }).toMatch(/h4.*ejected/);
+  await expect.poll(() => lab.ok("h3", "weave", "host", "ls"), { timeout: 60_000 }).toMatch(/h4.*removed/);
   await pingEndsWith(1, "h3c1", lab.address("h4c1"));
   await pingEndsWith(0, "h3c1", lab.address("h1c1"));
 });
