@@ -63,7 +63,7 @@ function addWithHelp(parent: Command, text: CommandText): Command {
     .helpCommand(false)
     .configureHelp({
       subcommandTerm: (child) => `${child.name()} ${argumentsText(child)}`,
-      optionDescription: optionText,
+      optionDescription: flagHelpText,
     })
     .addHelpText("after", (): string =>
       [
@@ -102,7 +102,7 @@ export function repeated(value: string, before: readonly string[] = []): readonl
 }
 
 /** Describes a flag, including its choices and its default. Commander's own description prints those as JSON. */
-export function optionText({
+export function flagHelpText({
   description,
   argChoices,
   defaultValue,
@@ -112,7 +112,7 @@ export function optionText({
 }: Option): string {
   const choices = argChoices === undefined ? "" : ` (${argChoices.slice(0, -1).join(", ")} or ${argChoices.at(-1)})`;
   const fallback = defaultValue === undefined || negate ? "" : ` (default: ${defaultValueDescription ?? defaultValue})`;
-  const preset = presetArg === undefined ? "" : ` (${presetArg} if the value is omitted)`;
+  const preset = presetArg === undefined ? "" : ` (${presetArg as string} if the value is omitted)`;
   return `${description}${choices}${fallback}${preset}`.replace(") (default: ", "; default: ");
 }
 

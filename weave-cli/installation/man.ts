@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Command } from "commander";
-import { optionText, textOf } from "../commands/command.ts";
+import { flagHelpText, textOf } from "../commands/command.ts";
 import { exitStatuses } from "../exit-code.ts";
 
 export function writeManual(program: Command, directory: string): void {
@@ -46,7 +46,7 @@ function pageOf(command: Command, words: readonly string[], commands: readonly C
     ...section("COMMANDS", entries(commands.map((child) => [child.name(), child.summary()]))),
     ...section(
       "OPTIONS",
-      entries(command.options.filter(({ hidden }) => !hidden).map((option) => [option.flags, optionText(option)])),
+      entries(command.options.filter(({ hidden }) => !hidden).map((option) => [option.flags, flagHelpText(option)])),
     ),
     ...(terms === undefined ? [] : section(terms.title.toUpperCase(), entries(terms.entries))),
     ...section("EXAMPLES", entries(examples.map(([line, what]) => [`weave ${line}`, what]))),
