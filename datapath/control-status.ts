@@ -88,7 +88,7 @@ function pathOf(
   if (fast.state === "in-use")
     return { path: { kind: "fast", ...(fast.carrier && { carrier: fast.carrier }) }, why: fast.why };
   if (!sources.tables.facts) return none("the datapath process is not running");
-  if (peer.hops.length === 0) return none("no established connections lead to the peer");
+  if (peer.hops.length === 0) return none("the peer is not reachable over any established connection");
   if (!sessions.current && refusal) return none(refusal);
   if (!sessions.current)
     return none(isHandshaking ? "the session is being negotiated" : "no session because there is no traffic");

@@ -114,7 +114,7 @@ test("each address of the peer is listed with the reason why it has won or lost"
     "sleeve in-use: the peer is directly reachable on a private network",
     "sleeve ready: a private network is preferred",
     expect.stringMatching(/^sleeve down: .* a different network or behind a firewall/),
-    expect.stringMatching(/^sleeve unavailable: .* no route to it from a private address/),
+    expect.stringMatching(/^sleeve unavailable: .* cannot reach it from a private source address/),
   ]);
 });
 

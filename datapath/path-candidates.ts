@@ -143,7 +143,7 @@ function otherAddresses({ devices }: CandidateSources, control: ControlPeer): re
         ...(isUnroutable
           ? {
               state: "unavailable",
-              why: "the address is private, and this host has no route to it from a private address",
+              why: "the address is private, but this host cannot reach it from a private source address",
             }
           : {
               state: "down",
@@ -208,7 +208,7 @@ function direct(
 /** Why packets take the TCP fallback, or could take it. */
 export function tcpFallbackWhy(counters: PeerCounters, inUse: boolean): string {
   const direction = oneWay[blockedIn(counters)];
-  return `UDP does not work in both directions between the two hosts${direction && ` (${direction})`}, so the control connection (TCP) ${inUse ? "carries" : "would carry"} the packets, which is slow`;
+  return `two-way UDP is not working between the two hosts${direction && ` (${direction})`}, so the control connection (TCP) ${inUse ? "carries" : "would carry"} the packets, which is slow`;
 }
 
 /**

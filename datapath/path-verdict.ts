@@ -23,7 +23,7 @@ export function verdictText(path: PathCounters, { paths }: PeerCounters): string
     case "challenging":
       return "it seems better than the path in use, and is being measured";
     case "held-down":
-      return "it seems better, but traffic was recently moved off it";
+      return "it seems better, but traffic was recently switched away from it";
     case "own-traffic":
       return "it only seems better because this host's own traffic is saturating the path in use; switching did not help";
     case "slower":

@@ -203,7 +203,7 @@ export class NodeNetwork {
     if (isSaid && areSameItems(known.mesh, mesh)) return "settled";
     if (own !== undefined && own.length > meshAddressesMax)
       say("warn", "node-addresses-omitted", {
-        reason: `policies on other nodes know only ${meshAddressesMax} of this node's ${own.length} addresses on the mesh. Remove some with weave hide`,
+        reason: `policies on other nodes recognize only ${meshAddressesMax} of this node's ${own.length} addresses on the mesh. Remove some with weave hide`,
       });
     const message = this.#works ? "the pod network is working" : this.#problem;
     await server.call("PATCH", `/api/v1/nodes/${node}/status`, {

@@ -45,7 +45,7 @@ async function addressesOf({ server, apiServiceAddress = "" }: Parts) {
   if (first === undefined)
     throw kubeError(
       "KUBE_CONFIG_INVALID",
-      `cannot offer the Services: they need an IPv4 range, which before Kubernetes 1.33 must be within ${usualServiceRanges.join(" or ")}`,
+      `cannot offer the Services: they need an IPv4 range. Before Kubernetes 1.33, that range must be within ${usualServiceRanges.join(" or ")}`,
     );
   // Kubelet writes the cluster's DNS server into this pod's resolv.conf. Skip a node-local DNS cache, whose address is
   // outside the Service ranges.

@@ -138,7 +138,7 @@ function refusalOf(status: number, target: DialTarget, { credentials }: HttpProx
   }
   if (status >= 500) return new TunnelError("tunnel-failed", `${label} cannot reach ${place} (${answer})`);
   const forbids = `${label} denied access to ${place} (${answer})`;
-  if (target.tls) return new TunnelError("tunnel-refused", `${forbids}; ask its operator to allow it`);
+  if (target.tls) return new TunnelError("tunnel-refused", `${forbids}; ask the proxy's operator to allow access`);
   // This is not the permanent `tunnel-refused`, because the direct dial to the target may succeed next time.
   return new TunnelError("tunnel-failed", `${forbids}; most proxies need tls://NAME:443`);
 }

@@ -71,7 +71,7 @@ export function unroutedText(ownership: RoutedOwnership): string | undefined {
   const names = missing.map(({ owner, leftOut }) => `${leftOut} blocks owned by ${ownership.idOf(owner)}`);
   const more = names.length > ownersShown ? ` and blocks owned by ${names.length - ownersShown} more hosts` : "";
   const firstOwner = ownership.idOf((missing[0] as RoutedBlocks).owner);
-  return `${names.slice(0, ownersShown).join(", ")}${more} have no route because the address space is too fragmented, so containers in them are unreachable from this host; see weave ipam ${firstOwner}`;
+  return `${names.slice(0, ownersShown).join(", ")}${more} have no route because the address space is too fragmented, so containers in those blocks are unreachable from this host; see weave ipam ${firstOwner}`;
 }
 
 /**

@@ -230,7 +230,7 @@ export class AllowlistEnforcer implements Feature {
       const at = names.server.resolvedNames.of(row).overflowedAt;
       if (at === undefined || clock.now() - at > overflowShownMs || !(lists.isRestricted(row) || hasNamesInPolicy(row)))
         return [];
-      return `container ${row.name} resolved more than ${resolutionsMax} addresses within a minute, so connections to the oldest ones are denied until it resolves their names again. Add their address ranges to the allowlist in addition to their names`;
+      return `container ${row.name} resolved more than ${resolutionsMax} addresses within a minute, so connections to the oldest ones are denied until it resolves their names again. Add the address ranges to the allowlist as well as the names`;
     });
     return [...this.#ownNetworkWarnings(), ...new Set(overflowing)];
   }

@@ -34,7 +34,7 @@ export function confinementGaps({
       feature: `--fast-path trusted= on ${host}`,
       hosts: namesOf(confined).filter((name) => name !== host),
       effect:
-        "a confined host that can send packets into a trusted network can forge traffic for any network in the mesh. Keep it out of the trusted networks, or run weave set --fast-path off",
+        "a confined host that can send packets into a trusted network can forge traffic for any network in the mesh. Keep confined hosts out of the trusted networks, or run weave set --fast-path off",
     })),
     ...lanPorts.flatMap(({ host, port, network }) => [
       {
@@ -45,13 +45,13 @@ export function confinementGaps({
       {
         feature: `LAN port ${port} on ${host}`,
         hosts: outside(network),
-        effect: `a confined host that is connected to that LAN can reach network ${network}, like any other device on the LAN. Keep it off that LAN`,
+        effect: `a confined host that is connected to that LAN can reach network ${network}, like any other device on the LAN. Keep confined hosts off that LAN`,
       },
     ]),
     ...twoWayRoutes.map(({ host, cidr }) => ({
       feature: `the two-way route to ${cidr} on ${host}`,
       hosts: outside(defaultNetworkName),
-      effect: `a confined host with an address in ${cidr} can reach network ${defaultNetworkName}, like any other machine in that range. Keep it out of that range, or add the route without --two-way`,
+      effect: `a confined host with an address in ${cidr} can reach network ${defaultNetworkName}, like any other machine in that range. Keep confined hosts out of that range, or add the route without --two-way`,
     })),
   ];
   return gaps.filter(({ hosts }) => hosts.length > 0);

@@ -97,7 +97,7 @@ function explain(
     case "labels":
       return [
         `one of its labels changed while a policy selected that label, or within a minute afterwards (${abridged(cause.keys, 3)})`,
-        `keep values that change in labels that no policy selects, or ${fix}`,
+        `put frequently changing values in labels that no policy selects, or ${fix}`,
       ];
     case "taken":
       return ["the old address was reassigned while the container was stopped", fix];

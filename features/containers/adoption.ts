@@ -99,7 +99,10 @@ export class Adoption {
       );
     const rest = refused.length - shown.length;
     return rest > 0
-      ? [...shown, `${rest} more addresses are in use by containers on this host without being assigned to them`]
+      ? [
+          ...shown,
+          `${rest} more addresses are in use by containers on this host but were not assigned to those containers`,
+        ]
       : shown;
   }
 

@@ -69,7 +69,7 @@ export function assertOwnMacs(
   for (const mac of [own, ...allowed]) {
     const address = otherAddressOf(mesh, mac, addresses);
     if (address === undefined) continue;
-    const text = `cannot give ${container} the MAC address ${mac}: it is reserved for IP address ${formatIpv4(address)}. Give the container that IP address, remove the MAC address from its settings, or choose one that does not begin with ${mac.slice(0, 5)}`;
+    const text = `cannot give ${container} the MAC address ${mac}: it is reserved for IP address ${formatIpv4(address)}. Give the container that IP address, remove the MAC address from its settings, or choose a MAC address that does not begin with ${mac.slice(0, 5)}`;
     throw apiError("MAC_TAKEN", text, { container, mac });
   }
 }

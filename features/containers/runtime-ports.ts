@@ -88,7 +88,7 @@ const model: Model = {
     return denied(
       "isolated",
       host,
-      `the egress interface of ${exit.endpoint.name} accepts only connections from its own host and connections to published ports`,
+      `the egress interface of ${exit.endpoint.name} accepts connections only from its own host or to published ports`,
       "Connect to the container's name or mesh address, or publish the port",
     );
   },

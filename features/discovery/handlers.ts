@@ -36,7 +36,7 @@ export function discoveryHandlers(deps: Deps): Pick<Handlers, keyof typeof disco
       assertServable(deps, network);
       const changed = await change(network, served.get().get(network) ?? []);
       const view = views.network(network);
-      const absent = `network ${network} does not exist yet. Its containers will be listed once it does. To check the name, run weave network ls`;
+      const absent = `network ${network} does not exist yet. Its containers will be listed once it is created. To check the name, run weave network ls`;
       return { ...view, changed, warnings: view.exists ? [] : [absent] };
     },
     "DELETE /v1/discovery/{network}": async ({ network }) => ({ changed: await change(network, undefined) }),

@@ -11,7 +11,7 @@ import { Monitor } from "./monitor.ts";
 const enforcementMetrics = [
   gauge<EnforcementView>(
     "enforcement_hosts",
-    "Hosts by whether they are enforcing the mesh's policies, removals and revocations. Exported only by admin hosts.",
+    "Number of hosts, grouped by whether they are enforcing the mesh's policies, removals and revocations. Exported only by admin hosts.",
     ["state"],
     ({ hosts }) => enforcementStates.map((state) => [hosts.filter((host) => host.state === state).length, { state }]),
   ),

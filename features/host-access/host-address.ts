@@ -135,7 +135,7 @@ export class HostAddress {
 
   warnings(): readonly string[] {
     if (this.#refusal === undefined || !this.#isMissing.get()) return [];
-    return [`this host has no mesh address, so its programs cannot reach containers: ${this.#refusal}`];
+    return [`this host has no mesh address, so programs on the host cannot reach containers: ${this.#refusal}`];
   }
 
   /** Records whether a subnet route needs this host to have an address. */

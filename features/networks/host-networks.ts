@@ -128,7 +128,7 @@ export class Networks implements Feature {
     const cutOff = `containers on ${lost.join(" and ")} cannot reach other hosts, because an admin has confined this host to other networks. Detach the containers, or run weave host confine on an admin host`;
     const conflicts = used.flatMap((network) => mesh.conflictsOf(network));
     const declared = this.#declarations.get({ host: this.#deps.self })?.networks ?? [];
-    const full = `this host has reached its limit of ${declarationsMax} known networks, so it forgets an unused network each time it uses a new one. Remove some networks with weave network rm`;
+    const full = `this host has reached its limit of ${declarationsMax} known networks, so it discards an unused network whenever it needs a new one. Remove some networks with weave network rm`;
     return [
       ...(lost.length > 0 ? [cutOff] : []),
       ...abridgedLines(conflicts, namedMax, "conflicts between networks; see weave network ls"),

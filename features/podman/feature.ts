@@ -106,7 +106,7 @@ function twoServersWarnings({ overlay, adapter }: Parts): ReadonlySet<string> {
     // Skip a weave network with --disable-dns, which gives the container neither names nor a DNS server.
     if (network === undefined || runtime?.kind !== "podman" || !names.some(({ source }) => source === "runtime"))
       return [];
-    return `container ${name} may fail to resolve mesh DNS names, or may resolve them on podman network ${network} instead, because podman orders the two DNS servers randomly. Recreate ${network} with -d weave, or with --disable-dns if it is used to publish ports`;
+    return `container ${name} may fail to resolve mesh DNS names, or may resolve them on podman network ${network} instead, because podman orders the two DNS servers randomly. Recreate ${network} with -d weave, or with --disable-dns if that network is used to publish ports`;
   });
   return new Set(warnings);
 }

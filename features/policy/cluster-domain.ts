@@ -188,7 +188,7 @@ export class ClusterDomain implements PolicyDomain {
       3,
     );
     return [
-      `all connections to and from ${names} are denied, because their policies are unknown. These pods are still running, but Kubernetes has deleted them or their namespace is over its quota. Stop them, or use fewer labels and ports`,
+      `all connections to and from ${names} are denied, because their policies are unknown. These pods are still running, but either Kubernetes has deleted them, or their namespace is over its quota. Stop the pods, or use fewer labels and ports`,
     ];
   }
 

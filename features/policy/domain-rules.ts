@@ -96,7 +96,7 @@ export class DomainRules {
   warnings(): readonly string[] {
     if (!this.compiled?.cut.length) return [];
     return [
-      `the policies for ${abridged(this.compiled.cut, 3)} have too many rules, so some or all of the rules are not applied, and connections that they allow may be denied. Merge rules, or select fewer containers with each policy`,
+      `the policies for ${abridged(this.compiled.cut, 3)} have too many rules, so some or all of the rules are not applied. Connections that those rules allow may be denied. Merge rules, or select fewer containers with each policy`,
     ];
   }
 

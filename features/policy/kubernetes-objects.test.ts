@@ -126,5 +126,5 @@ test("a policy with countless invalid parts causes only a few warnings", () => {
     policies: [policy("p", { ingress: [{ from }] })],
   });
   expect(refused).toHaveLength(11);
-  expect(refused.at(-1)?.reason).toBe("990 more parts of it are invalid");
+  expect(refused.at(-1)?.reason).toBe("990 more parts of this object are invalid");
 });

@@ -134,7 +134,7 @@ export class MeshDomain implements PolicyDomain {
     const contested = Object.values(subjectsOf(this.objects)).flatMap(contestedBy);
     const shared = contested.map(
       ({ text }) =>
-        `all connections to and from ${text} are denied, because containers with different policies share that address. Give them the same policies`,
+        `all connections to and from ${text} are denied, because containers with different policies share that address. Apply the same policies to those containers`,
     );
     const networks = rows
       .filter((row) => mayUseNetwork(row) && [closed, restricted].some((all) => isAmong(row, all)))

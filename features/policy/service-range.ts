@@ -24,7 +24,7 @@ export function refuseServiceRange(applied: readonly PolicyName[], policies: Clu
       );
       if (at === -1) continue;
       const field = `spec.${direction}[${at}]`;
-      const text = `${object}: ${field}: contains addresses in the service range ${formatCidr(range)}, which never match a connection, because policies see the replica's own address. Select the replicas by their labels instead`;
+      const text = `${object}: ${field}: contains addresses in the service range ${formatCidr(range)}. These addresses never match a connection, because policies see the replica's own address. Select the replicas by their labels instead`;
       throw apiError("POLICY_INVALID", text, { object, field });
     }
 }

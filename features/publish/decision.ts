@@ -145,7 +145,7 @@ function refusalOf(snapshot: Snapshot, facts: PublishFacts, port: PublishedPort,
       if (isFromRuntimeBridge(arrival)) return fromRuntimeBridge(entry.interface);
       if (!isServed)
         return refuse(
-          `serves only internet clients, and ${source} is a private address or is behind a route`,
+          `serves only internet clients, and ${source} is a private address or is behind a subnet route`,
           `To serve this client, run this command on ${host.name}: ${addCommand({ ...port, masquerade: true })}`,
         );
       const back = interfaceTowards(snapshot, host.key, source);

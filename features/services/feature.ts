@@ -151,7 +151,7 @@ export class Services implements Feature {
     const ignored = Array.from(
       this.#ignoredHosts,
       ([host, ignoredIn]) =>
-        `${ignoredIn === "all" ? "service addresses" : "the addresses of services that are labelled only on other hosts"} do not forward to host ${this.#deps.host(host)?.name ?? host}, because its replicas have more than ${replicaAddressesMax} addresses. Remove containers or services on that host`,
+        `${ignoredIn === "all" ? "service addresses" : "the addresses of services that are labelled only on other hosts"} do not forward to host ${this.#deps.host(host)?.name ?? host}, because that host's replicas have more than ${replicaAddressesMax} addresses. Remove containers or services on that host`,
     );
     if (all.length === 0) return ignored;
     const refused = Map.groupBy(

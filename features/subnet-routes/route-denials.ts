@@ -97,7 +97,7 @@ export function forgedPublicSource(snapshot: Snapshot, { host, entry, original, 
   return denied(
     "confined",
     host,
-    `${sender.name} is confined, so it can send from public address ${source} only if it is the gateway for that address, or to a port that it publishes`,
+    `${sender.name} is confined, so it can send from public address ${source} only if it is the gateway for that address or is sending to a port that it publishes`,
     "See weave publish approve --help",
   );
 }
@@ -174,7 +174,7 @@ export function whyNoGateway(snapshot: Snapshot, { host, packet, original }: Tra
     );
   const network = destinationText(route.network);
   const gateway = hostOf(snapshot.get(meshState), route.host);
-  const attached = `${gateway.name} is directly connected to the network that contains ${destination}, which its default route excludes`;
+  const attached = `${gateway.name} is directly connected to the network that contains ${destination}, and its default route excludes that network`;
   return (
     whyUnusable(snapshot, host, route, destination) ??
     (route.host === host.key

@@ -163,7 +163,7 @@ async function checkNotHost(text: string, container: Container): Promise<Contain
   if (!ofHost.includes(container.identity)) return container;
   throw hostError(
     "HOST_CONTAINER_IN_HOST_NETWORK",
-    `${text} uses host networking, which reaches the mesh through the host; only containers with their own network namespace can be attached`,
+    `${text} uses host networking, so it reaches the mesh through the host; only containers with their own network namespace can be attached`,
     { container: text },
   );
 }

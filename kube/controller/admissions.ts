@@ -129,7 +129,7 @@ export class Admissions {
     if (this.#config.first !== self.key && !nodes.some(({ meshId }) => meshId)) await this.#config.setFirst(self.key);
     await this.#options.router.call("POST /v1/members/vouch", { token: secret.text, ...self });
     const targets = status.targets.map(({ target }) => target).join(", ") || "no address";
-    return `a mesh admin to admit the router on its node, which is dialling ${targets}. ${status.router.excluded ?? "An admin must be running"}`;
+    return `a mesh admin to admit the router on its node, which is connecting to ${targets}. ${status.router.excluded ?? "An admin must be running"}`;
   }
 
   async #govern(round: Round): Promise<Awaited> {
@@ -273,7 +273,7 @@ export class Admissions {
 function otherCluster(earlier: readonly MemberView[]): Error {
   return kubeError(
     "KUBE_CONFIG_INVALID",
-    `another cluster is using this token: ${nodeNamesText(earlier)} joined as nodes of ${earlier[0]?.cluster} before this cluster did. Uninstall weave here and reinstall it with a token for a different cluster name. If they are former nodes or intruders, remove them with weave host rm`,
+    `another cluster is using this token: ${nodeNamesText(earlier)} joined as nodes of ${earlier[0]?.cluster} before this cluster did. Uninstall weave here and reinstall it with a token for a different cluster name. If those hosts are former nodes or intruders, remove them with weave host rm`,
   );
 }
 

@@ -733,5 +733,5 @@ const limitIsFull = changeRefused(
 );
 const keyNotFound = changeRefused(
   "RECOVERY_KEY_UNKNOWN",
-  "no connected host has a recovery key with this fingerprint that admits this host. Check the fingerprint, run weave connect with the host that printed it, and try again",
+  "no connected host has a recovery key that matches this fingerprint and admits this host. Check the fingerprint, use weave connect to connect to the host that printed it, and try again",
 );

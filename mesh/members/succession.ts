@@ -135,7 +135,7 @@ export function lossWarnings(omitted: readonly HostStatement[], after: Membershi
     warningAbout(
       (statement) => isAdmission(statement) && !after.isMember(statement.peer),
       "these offline hosts are no longer members",
-      "If the old admin was compromised, most of them may be fake. To readmit a legitimate host, run weave invite here and weave join TOKEN on that host",
+      "If the old admin was compromised, most of these hosts may be fake. To readmit a legitimate host, run weave invite here and weave join TOKEN on that host",
     ),
     warningAbout(
       (statement) => !isAdmission(statement) && after.isMember(statement.peer),
@@ -160,6 +160,6 @@ export function absenceWarnings(after: Membership, { present }: Succession): rea
     .map((peer) => after.nameOf(peer));
   if (names.length === 0) return [];
   return [
-    `these ephemeral hosts are unreachable but remain members until they time out: ${abridged(names, namesShown)}. If this host was offline, they may have left long ago. Remove any that have left with weave host rm`,
+    `these ephemeral hosts are unreachable but remain members until they time out: ${abridged(names, namesShown)}. If this host was offline, those hosts may have left long ago. Remove any that have left with weave host rm`,
   ];
 }

@@ -112,7 +112,7 @@ export function rangeOverlapFeature(context: FeatureContext, config: RouterConfi
       found.conflicts === ""
         ? []
         : [
-            `the range ${found.range} overlaps ${found.conflicts}, so containers and those machines may be unable to reach each other`,
+            `the range ${found.range} overlaps ${found.conflicts}, so containers and the machines on that network may be unable to reach each other`,
           ],
   };
 }

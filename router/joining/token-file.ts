@@ -62,7 +62,7 @@ export function tokenFileFeature(
       const place = isAbsolute(value) ? value : source;
       if (config.preparedAdmin)
         return [
-          `this admin's key is still in ${place}. Remove it, because anyone who can read it can act as this admin`,
+          `this admin's key is still in ${place}. Remove the key, because anyone who can read it can act as this admin`,
         ];
       return [
         `this host has joined, but its token is still in ${place}. Remove the token, because other machines may be able to join with it`,

@@ -73,7 +73,7 @@ async function openDatapath(
 function assertPortUnused(port: number): void {
   const user = userOfUdpPort(port);
   if (user === undefined) return;
-  const text = `cannot bind UDP port ${port}: it is in use by a process owned by user ${user}. Run weave doctor to identify the process and stop it, or choose a different port with --port`;
+  const text = `cannot bind UDP port ${port}: it is in use by a process owned by user ${user}. Identify the process with weave doctor and stop it, or choose a different port with --port`;
   throw new WeaveError("DATAPATH_NOT_STARTED", text, { port, user });
 }
 

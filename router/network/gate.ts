@@ -60,7 +60,7 @@ export function gateFeature(
       const warnings: string[] = [];
       if (devices.length > 0)
         warnings.push(
-          `the kernel rejected a BPF program on ${shown(devices)}. As a result, ${flush}, packets that should be denied can get through there until the router restores the rules. ${remedy("CONFIG_NET_CLS_BPF and CONFIG_NET_SCH_INGRESS")}`,
+          `the kernel rejected a BPF program on ${shown(devices)}. As a result, ${flush}, packets that should be denied can get through on those interfaces until the router restores the rules. ${remedy("CONFIG_NET_CLS_BPF and CONFIG_NET_SCH_INGRESS")}`,
         );
       if (unchecked.length > 0)
         warnings.push(

@@ -14,7 +14,7 @@ import type { TransportOutput } from "../../mesh/tcp.ts";
 /** The size at which the cache of verdicts is cleared. Members can announce any number of addresses. */
 const cachedMax = 4_096;
 const notDialled = (address: string) =>
-  `not dialled, because ${address} is a private address and the route to it has a public source address. To dial it anyway, run weave connect ${address}`;
+  `did not try to connect: ${address} is a private address, but this host would reach it from a public one. To connect anyway, run weave connect ${address}`;
 
 export class PrivateAddresses {
   readonly #changes = watchKernel();

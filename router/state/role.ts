@@ -51,7 +51,7 @@ function otherRole(found: ProcessRole, wanted: ProcessRole, directory: string): 
   const refusal = (text: string) => apiError("STATE_OTHER_ROLE", text, { role: found, wanted, directory });
   if (found === "host")
     return refusal(
-      `cannot run as a Kubernetes node: ${directory} belongs to a mesh host, which can be a node only if weave is the cluster's pod network. Use another machine as the node, or run \`weave reset\` directly on this machine to remove it and its containers from the mesh`,
+      `cannot run as a Kubernetes node: ${directory} belongs to a mesh host. A mesh host can be a node only if weave is the cluster's pod network. Use another machine as the node, or run \`weave reset\` directly on this machine to remove the machine and its containers from the mesh`,
     );
   const reinstall =
     "remove weave from the cluster and run `weave reset --force` directly on the machine. If the weave command is not installed there, delete the node's state directory and reboot";

@@ -113,7 +113,7 @@ function disputeTodo(
   const gone = owners.filter((owner) => !known.find(({ key }) => key === owner)?.reachable);
   return [
     "containers keep their addresses in this range, and one host automatically transfers the unused addresses to the other",
-    `run weave ps on ${listed(owners.map(name))}, then run weave detach on one of these hosts for the containers that use this range`,
+    `run weave ps on ${listed(owners.map(name))}, then, on one of these hosts, run weave detach for each container that uses this range`,
     ...gone.map((owner) => `if ${name(owner)} is permanently offline, remove it with weave host rm`),
   ];
 }

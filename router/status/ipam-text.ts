@@ -53,8 +53,8 @@ export function preparedWaitText({ awaits, missing }: NonNullable<RouterStatus["
 export function lostRingText(missing: readonly string[]): string {
   const remedy =
     missing.length > 0
-      ? `Start ${missing.join(", ")}, which may have them. Remove permanently lost hosts with weave host rm`
-      : "Start every host that still exists. Run `weave bootstrap` on one admin only if none of them shows a range in weave status";
+      ? `Start ${missing.join(", ")}, which may have the records. Remove permanently lost hosts with weave host rm`
+      : "Start every host that still exists. Run `weave bootstrap` on one admin, but only if no host shows a range in weave status";
   return `this host has no records of the mesh's addresses. ${remedy}`;
 }
 

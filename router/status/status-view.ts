@@ -137,7 +137,7 @@ function warningsOf(
   if (status.members.otherKeySeen)
     add(
       "members",
-      "a peer has a different recovery key, so it and this host ignore each other's admins, including their policies, removals and revocations. Run weave status on the host where you ran weave admin rotate. It lists the hosts that still need to run weave admin trust FINGERPRINT",
+      "a peer has a different recovery key, so that peer and this host ignore each other's admins, including those admins' policies, removals and revocations. Run weave status on the host where you ran weave admin rotate. The output lists the hosts that still need to run weave admin trust FINGERPRINT",
     );
   if (ipam.refused > 0) add("addresses", `${ipam.refused} address records were rejected because a limit was reached`);
   if (status.values.crowding !== undefined)

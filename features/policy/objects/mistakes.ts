@@ -95,7 +95,7 @@ function refuseUnreachableRules(policy: Policy): void {
   if (directions.every((direction) => policy[direction] === undefined))
     throw fieldError(
       "spec",
-      "has no rules, and a ClusterNetworkPolicy without rules denies nothing. Add a rule to ingress or egress",
+      "has no rules, and a ClusterNetworkPolicy without rules denies nothing. Add an ingress or egress rule",
     );
   for (const direction of directions) {
     const rules = policy[direction] ?? [];
@@ -140,7 +140,10 @@ function refuseEmptyBlocks(policy: Policy): void {
       const empty = peers.findIndex((peer) => peer.kind === "block" && IpSet.of(peer.except).covers(peer.block));
       if (empty === -1) continue;
       const path = `spec.${direction}[${at}].${direction === "ingress" ? "from" : "to"}[${empty}].ipBlock`;
-      throw fieldError(path, "matches no address, because except covers all of cidr. Remove a block from except");
+      throw fieldError(
+        path,
+        'matches no addresses, because the "except" list covers the entire "cidr" range. Remove a block from "except"',
+      );
     }
 }
 
@@ -152,7 +155,7 @@ function contradictionIn({ requirements }: PolicySelector): string | undefined {
       having("In").every(({ values }) => values.has(value)) && !having("NotIn").some(({ values }) => values.has(value));
     const isRequired = first !== undefined || having("Exists").length > 0;
     if ((isRequired && having("DoesNotExist").length > 0) || (first && ![...first.values].some(isPossible)))
-      return `selects nothing, because all its conditions must match and the conditions on ${shown(key)} are mutually exclusive. To match any of several values, list them in a single In expression`;
+      return `selects nothing, because all its conditions must match, but the conditions on ${shown(key)} are mutually exclusive. To match any of several values, list them in a single In expression`;
   }
   return undefined;
 }

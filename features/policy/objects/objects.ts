@@ -256,7 +256,7 @@ export class Objects implements Cluster {
         return false;
       } finally {
         const omitted = reasons.splice(reasonsMax);
-        if (omitted.length > 0) reasons.push(`${omitted.length} more parts of it are invalid`);
+        if (omitted.length > 0) reasons.push(`${omitted.length} more parts of this object are invalid`);
         for (const reason of reasons) refused.push({ kind, name, reason });
       }
     };

@@ -53,7 +53,7 @@ test.each([
   [on(""), "protocols: must have at least one item"],
   [on("{ tcp: {} }"), "tcp: must have exactly one of destinationPort"],
   [on("{ udp: { destinationPort: { number: 0 } } }"), "number: must be a whole number from 1 to 65535"],
-  [on("{ sctp: { destinationPort: { range: { start: 9, end: 9 } } } }"), "range: end must be greater than start"],
+  [on("{ sctp: { destinationPort: { range: { start: 9, end: 9 } } } }"), 'range: "end" must be greater than "start"'],
 ])("%s is refused", (yaml, reason) => {
   expect(() => readManifest(manifest(yaml))).toThrow(reason);
 });

@@ -67,7 +67,7 @@ const Numbers = oneFieldOf({
   number: mapped(PortNumber, (port) => ({ first: port, last: port })),
   range: v.pipe(
     onlyFieldsOf({ start: PortNumber, end: PortNumber }),
-    v.check(({ start, end }) => start < end, "end must be greater than start"),
+    v.check(({ start, end }) => start < end, '"end" must be greater than "start"'),
     v.transform(({ start, end }) => ({ first: start, last: end })),
   ),
 });
@@ -168,7 +168,9 @@ export function readClusterPolicy(
       const place = { id: `${id} ${direction} ${at + 1}`, tier };
       const rule = isUnderstood && values && readOr(tolerate, Rules[direction], value, `spec.${direction}[${at}]`);
       if (rule && network === undefined && "to" in rule && rule.to.some(({ kind }) => kind === "nodes"))
-        tolerate(fieldError("spec.egress", "nodes can be selected only in Kubernetes. Use networks instead"));
+        tolerate(
+          fieldError("spec.egress", 'nodes can be selected only in Kubernetes. Use the "networks" field instead'),
+        );
       else if (
         rule &&
         network !== undefined &&
@@ -179,7 +181,7 @@ export function readClusterPolicy(
         tolerate(
           fieldError(
             "spec.egress",
-            "domain names are not supported in a cluster, because pods do not use weave's DNS server. Use networks instead",
+            'domain names are not supported in a cluster, because pods do not use weave\'s DNS server. Use the "networks" field instead',
           ),
         );
       else if (rule)

@@ -52,22 +52,22 @@ test.each([
   ["ingress: [{ from: [{ ipBlock: { cidr: 10.0.0.1 } }] }]", /ipBlock\.cidr: must be an address range/],
   [
     "ingress: [{ from: [{ ipBlock: { cidr: 10.0.0.0/8, except: [0.0.0.0/0] } }] }]",
-    /ipBlock: except must contain only smaller/,
+    /ipBlock: each block in "except" must be a smaller/,
   ],
   [
     "ingress: [{ from: [{ ipBlock: { cidr: 10.0.0.0/8, except: [10.0.0.0/8] } }] }]",
-    /ipBlock: except must contain only smaller/,
+    /ipBlock: each block in "except" must be a smaller/,
   ],
   [
     "ingress: [{ from: [{ ipBlock: { cidr: 10.0.0.0/8, except: [fd00::/16] } }] }]",
-    /ipBlock: except must contain only smaller/,
+    /ipBlock: each block in "except" must be a smaller/,
   ],
   ["ingress: [{ ports: [{ protocol: tcp }] }]", /ports\[0\]\.protocol: must be one of TCP, UDP, SCTP, not "tcp"$/],
   ["ingress: [{ ports: [{ endPort: 90 }] }]", "spec.ingress[0].ports[0]: endPort requires a numeric port"],
   ["ingress: [{ ports: [{ port: http, endPort: 90 }] }]", /endPort requires a numeric port/],
   [
     "ingress: [{ ports: [{ port: 90, endPort: 89 }] }]",
-    /endPort requires a numeric port and must not be less than it$/,
+    /endPort requires a numeric port and must be greater than or equal to that port$/,
   ],
   ['ingress: [{ ports: [{ port: "22" }] }]', /port: must be a whole number from 1 to 65535, or a port name, not "22"$/],
   ["ingress: [{}, { ports: [{ port: 80 }, { port: http }] }]", /Replace http with a port number$/],

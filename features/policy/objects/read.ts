@@ -16,7 +16,7 @@ const IpBlock = v.pipe(
   onlyFieldsOf({ cidr: IpBlockSchema, except: optionalListOf(IpBlockSchema) }),
   v.check(
     ({ cidr, except }) => except.every((part) => isPart(part, cidr)),
-    "except must contain only smaller blocks within cidr",
+    'each block in "except" must be a smaller range within "cidr"',
   ),
   v.transform(({ cidr, except }) => blockPeerOf(cidr, except)),
 );
@@ -47,7 +47,7 @@ const Port = v.pipe(
   }),
   v.check(
     ({ port, endPort }) => endPort === undefined || (typeof port === "number" && port <= endPort),
-    "endPort requires a numeric port and must not be less than it",
+    "endPort requires a numeric port and must be greater than or equal to that port",
   ),
   v.transform(({ protocol, port, endPort }) => ({
     protocol,

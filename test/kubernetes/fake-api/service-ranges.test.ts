@@ -178,7 +178,7 @@ test("without ServiceCIDRs the agent offers only a usual range", async () => {
   expect(await offersBy("10.43.0.1", "cluster.local")).toMatchObject([
     { ranges: ["10.43.0.0/16"], resolver: "10.43.0.10" },
   ]);
-  await expect(offersBy("172.20.0.1", "cluster.local")).rejects.toThrow("before Kubernetes 1.33");
+  await expect(offersBy("172.20.0.1", "cluster.local")).rejects.toThrow("Before Kubernetes 1.33");
 });
 
 test("the agent refuses to offer only a part of the ranges", async () => {

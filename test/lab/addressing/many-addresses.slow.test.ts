@@ -43,7 +43,7 @@ test("with a public source address, a host dials and probes only the private add
   // h1 misses h2 in the same way, and has a private source address.
   await eventually(probesOfH1).toBeGreaterThan(2);
   await eventually(() => sh("h2", "weave status connections")).toContain(
-    "not dialled, because 192.168.56.1 is a private",
+    "did not try to connect: 192.168.56.1 is a private",
   );
   expect([await dials(), await probes()]).toEqual([0, 0]);
   await lab.client("h2").call("POST /v1/connect", { targets: ["192.168.56.9"] });

@@ -58,7 +58,7 @@ describe("four hosts", () => {
     return count as PingCount;
   }
 
-  const blocked = /UDP does not work in both directions between the two hosts, so/;
+  const blocked = /two-way UDP is not working between the two hosts, so/;
   const arrivesHere = /the peer's datagrams arrive here, but ours do not reach the peer/;
   const arrivesThere = /our datagrams reach the peer, but the peer's do not arrive here/;
   test.each([

@@ -80,7 +80,7 @@ test("a clean relay replaces a direct path that loses 10 %, until that has recov
   const direct = await countSent("h4", "direct", `ip daddr 198.51.100.2 ${dataDatagrams(0)}`);
   const echoes = await startEchoes(lab, "h4", "h2");
   await soon(() => lab.ok("h4", "weave", "trace", "h2")).toMatch(
-    /unavailable +172\.31\.0\.2:6783 .* no route to it from a private address/,
+    /unavailable +172\.31\.0\.2:6783 .* cannot reach it from a private source address/,
   );
   await lab.lab("loss", "h4", "h2", "10%");
   await soon(() => lab.ok("h4", "weave", "trace", "h2")).toMatch(
