@@ -105,7 +105,7 @@ const table = {
   proxy: {
     value: "URL",
     default: "env",
-    help: "HTTP proxy for connections to other hosts: env (use HTTPS_PROXY), http://HOST:PORT, the absolute path to a file that contains a URL with a password, or off",
+    help: "HTTP proxy for connections to other hosts: env (use HTTPS_PROXY), http://HOST:PORT, the absolute path to a file that contains the URL (if it includes a password), or off",
   },
   "proxy-bypass": {
     value: "HOSTS",
@@ -120,7 +120,7 @@ const table = {
   "conn-limit": {
     value: "N",
     default: 100,
-    help: "number of control connections to maintain, from 2 to 100000, or 0 for no limit. A host exceeds the limit for its configured peers and for new hosts, and data still travels directly to every host. Each connection uses about 2 MB per day, so on a metered link, set this to 4 on that host only",
+    help: "number of control connections to maintain, from 2 to 100000, or 0 for no limit. Connections to configured peers and new hosts are allowed even above the limit, and data still travels directly to every host. Each connection uses about 2 MB per day, so if a host has a metered link, set this to 4 on that host only",
   },
   kubernetes: {
     value: "ROLE",
@@ -158,7 +158,7 @@ const table = {
   "flood-filter": {
     value: "METHOD",
     default: "nftables",
-    help: "(experimental) how to drop floods that unknown senders direct at weave's ports: nftables, xdp (also filters in the network driver; starting or stopping the router may reset the link) or off",
+    help: "(experimental) how to filter packet floods from unknown senders on weave's ports: nftables, xdp (also filters in the network driver; starting or stopping the router may reset the link) or off",
   },
   flows: {
     default: true,
@@ -171,7 +171,7 @@ const table = {
   },
   "deferred-starts": {
     default: true,
-    help: "(experimental) let Docker start containers itself at boot, instead of having the router start them one at a time afterwards; before Docker 29, their addresses may change as a result",
+    help: "(experimental) let Docker start containers itself at boot, instead of having the router start them one at a time afterwards; with Docker versions before 29, their addresses may change as a result",
   },
   // By default the metrics are served on loopback only, because they name every host of the mesh.
   "metrics-address": {
@@ -182,7 +182,7 @@ const table = {
   "metrics-scope": {
     value: "SCOPE",
     default: "host",
-    help: "(experimental) which hosts the metrics for versions, containers, published ports and warnings cover: host (this host only) or mesh (all hosts, which the router queries on every scrape)",
+    help: "(experimental) scope of the version, container, published port and warning metrics: host (this host only) or mesh (all hosts, which the router queries on every scrape)",
   },
   "state-dir": {
     value: "DIRECTORY",

@@ -209,7 +209,9 @@ describe("a suggestion", () => {
     });
     expect(text).toContain("because they have no label that names their service: plain.");
     expect(text).toMatch(/--label app=NAME.*cannot select weave\.service/s);
-    expect(text).toContain("# Not allowed: udp/514 from web, because the server never accepted it or responded.");
+    expect(text).toContain(
+      "# Not allowed: udp/514 from web, because the server never accepted the connection or sent a reply.",
+    );
   });
 
   test("uses the label that a container got after its flows", () => {

@@ -27,7 +27,7 @@ export function addCommands(program: Command): void {
     usage: "add [host]",
     summary: "Make this host an admin, using the recovery phrase",
     details:
-      "Run this command on the host that you want to make an admin. If you specify HOST, it must be that host. The command prompts for the recovery phrase.\n\nIf the phrase itself has been lost or stolen, use weave admin rotate instead.",
+      "Run this command on the host that you want to make an admin. If you specify HOST, it must be the local host. The command prompts for the recovery phrase.\n\nIf the phrase itself has been lost or stolen, use weave admin rotate instead.",
     examples: [["admin add", ""]],
   })
     .option("--phrase-file <FILE>", "read the recovery phrase from FILE")
@@ -38,7 +38,7 @@ export function addCommands(program: Command): void {
       usage: "rm <hosts...>",
       summary: "Demote admins to ordinary members and take over from them",
       details:
-        "Run this command on any member other than the ones you are demoting. It prompts for the recovery phrase. If this host is not yet an admin, it becomes one in the same step, so you can replace an admin that has been lost or stolen. The change is atomic: either all HOSTS are demoted or none are.\n\nThis host takes over only the members that it knows about, so choose a host that is connected to most of the others. A demoted admin remains a member. To lock it out, also run weave host rm.",
+        "Run this command on any member other than the ones you are demoting. It prompts for the recovery phrase. If this host is not yet an admin, it becomes one in the same step, so you can replace an admin that has been lost or stolen. The change is atomic: either all HOSTS are demoted or none are.\n\nThis host takes over only the members that it knows about, so run the command on a host that is connected to most of the mesh. A demoted admin remains a member. To lock it out, also run weave host rm.",
       examples: [["admin rm host1", "replace host1 with this host as an admin"]],
     }),
   )

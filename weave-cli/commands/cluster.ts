@@ -9,7 +9,7 @@ export function addCommands(program: Command): void {
     usage: "cluster",
     summary: "Use mesh hosts as Kubernetes nodes",
     details:
-      "A host that takes on the node role keeps its router, its containers and their DNS names. You do not need these commands for a machine that is not running weave yet, because the cluster runs the router there. To see which hosts are nodes, run weave host ls.",
+      "A host that takes on the node role keeps its router, its containers and their DNS names. These commands are only for machines that already run weave. On any other node, the cluster starts the router itself. To see which hosts are nodes, run weave host ls.",
     examples: [
       ["cluster k3s 203.0.113.1", "before installing the k3s server on this host"],
       ["cluster join k3s", "before installing a k3s agent on this host"],
@@ -37,9 +37,9 @@ export function addCommands(program: Command): void {
 
   command(cluster, {
     usage: "join <cluster>",
-    summary: "Ask to make this host a node of a cluster",
+    summary: "Request that this host join a cluster as a node",
     details:
-      "An admin must approve the request with weave cluster approve, and the host cannot run pods until then. On an admin host, the request is approved automatically.\n\nOnce approved, the host's kubelet and NodePorts are reachable from the mesh, but its other ports are not. Pods and containers on the host itself can reach any port that its firewall allows.\n\nA cluster's administrators have root access to every node, so they gain all of this host's privileges in the mesh.",
+      "An admin must approve the request with weave cluster approve, and the host cannot run pods until then. On an admin host, the request is approved automatically.\n\nOnce the request is approved, the host's kubelet and NodePorts are reachable from the mesh, but its other ports are not. Pods and containers on the host itself can reach any port that its firewall allows.\n\nA cluster's administrators have root access to every node, so they gain all of this host's privileges in the mesh.",
     examples: [["cluster join shop", ""]],
   }).action(lazily(async () => (await import("../membership/cluster.ts")).join));
 

@@ -135,6 +135,6 @@ export function examplesText(examples: CommandText["examples"]): string {
 export function allowOutdatedOption(): Option {
   return new Option(
     "--allow-outdated",
-    "proceed even if some hosts are too old to support the change; those hosts block all traffic that it could affect",
+    "proceed even if some hosts are too old to support the change; those hosts will block all traffic that the change could affect",
   );
 }

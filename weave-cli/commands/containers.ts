@@ -67,13 +67,13 @@ export function addCommands(program: Command): void {
     usage: "ps [containers...]",
     summary: "List attached containers and their addresses",
     details:
-      "With --all-hosts, the PUBLISHED column lists the ports on any host that forward to the container. RECEIVED and SENT show the container's mesh traffic in bytes since it was attached. Ports and traffic are omitted if the host that reports them does not respond within 2 seconds, or if this host is confined.",
+      "With --all-hosts, the PUBLISHED column lists the container's published ports on all hosts. RECEIVED and SENT show the container's mesh traffic in bytes since it was attached. Ports and traffic are omitted if the host that reports them does not respond within 2 seconds, or if this host is confined.",
     terms: {
       title: "Health",
       entries: [
         ["ok", "the container is running, and no health check is failing"],
         ["unhealthy", "the container's health check is failing or has not passed yet"],
-        ["cut-off", "the container's host is dropping its packets; run weave status on that host"],
+        ["cut-off", "the container's packets are being dropped by its host; run weave status on that host"],
         ["address-lost", "another host owns the container's address; recreate the container"],
         ["unknown", "the container's host is offline"],
       ],
@@ -90,7 +90,7 @@ export function addCommands(program: Command): void {
   command(program, {
     usage: "expose [addresses...]",
     summary: "Let containers and other hosts connect to this host",
-    details: `Opens this host's mesh address to incoming connections and publishes its DNS name, until you run weave hide. Ports that the host's firewall blocks remain blocked.\n\nMachines outside the mesh can connect to containers through this host only if you allow them with --from. On the default network, they can then also use this host's mesh address as their DNS server. Each use of --from replaces the previous list, and --from "" clears it.\n\nIf you specify ADDRESSES, they are exposed instead of the host's own address. ${addressHelp}`,
+    details: `Opens this host's mesh address to incoming connections and publishes its DNS name, until you run weave hide. The host's firewall still applies.\n\nMachines outside the mesh can connect to containers through this host only if you allow them with --from. On the default network, those machines can then also use this host's mesh address as their DNS server. Each use of --from replaces the previous list, and --from "" clears it.\n\nIf you specify ADDRESSES, those addresses are exposed instead of the host's own. ${addressHelp}`,
     examples: [
       ["expose", "on host office: lets other hosts run ssh office"],
       ["expose net:10.2.1.0/24", "expose a free address in this subnet"],

@@ -88,7 +88,7 @@ export function addCommands(program: Command): void {
 
   command(program, {
     usage: "ipam <address|host>",
-    summary: "Show who owns and uses an address, or what a host owns",
+    summary: "Show an address's owner and user, or a host's address ranges",
     details:
       "Shows how the owning host obtained the address, which container is using it, and any conflicts. For an overview, run weave status ipam.",
     statuses: {
@@ -106,7 +106,7 @@ export function addCommands(program: Command): void {
     usage: "flows [filters...]",
     summary: "List containers' recent connections, allowed and denied",
     details:
-      "Lists the connections that containers on this host had in the last hour, busiest first. Each row shows the names of both endpoints, the port, the bytes in each direction, and the verdict at the time the connection was opened. The verdict is allowed, denied (with the reason), or unknown if there was no reply and only another host can tell why. External addresses appear under the DNS name that the container resolved, and all external clients of a published port share one row. Restarting the router clears this list, but not the history on disk.\n\nFILTERS limit the output to matching connections. An address, or the name of a container, host or service, must match exactly. Any other text matches part of a name or address.\n\nWith --denied, each row is followed by the weave egress command that would allow the connection, or by another fix. Denied DNS queries are also listed, except those caused only by the search list in resolv.conf.\n\nWith --all-hosts, or with --since longer than 1h, the list comes from the history on disk. The history contains every distinct connection from the last week, most recent first, without traffic counts. Text output also uses the history if --since goes back to before the router started.\n\nThe --since flag selects connections by when they were last seen, and may include some that are up to a minute older. It does not affect their traffic counts.",
+      'Lists connections to and from this host\'s containers in the last hour, busiest first. Each row shows the names of both endpoints, the port, the bytes in each direction, and the verdict at the time the connection was opened. The verdict is "allowed", "denied" (with the reason) or "unknown". An "unknown" verdict means that there was no reply and that only another host can determine the cause. External addresses appear under the DNS name that the container resolved, and all external clients of a published port share one row. Restarting the router clears this list, but not the history on disk.\n\nFILTERS limit the output to matching connections. An address, or the name of a container, host or service, must match exactly. Any other text matches part of a name or address.\n\nWith --denied, each row is followed by the weave egress command that would allow the connection, or by a different suggested fix. Denied DNS queries are also listed, except those caused only by the search list in resolv.conf.\n\nWith --all-hosts, or with --since longer than 1h, the list comes from the history on disk. The history contains every distinct connection from the last week, most recent first, without traffic counts. Text output also uses the history if --since goes back to before the router started.\n\nThe --since flag selects connections by when they were last seen, and may include some that are up to a minute older. The flag does not affect traffic counts.',
     statuses: {
       6: "a host's history is missing",
     },

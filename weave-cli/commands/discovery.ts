@@ -7,7 +7,7 @@ export function addCommands(program: Command): void {
     usage: "discovery",
     summary: "Let a proxy or monitor discover containers on all hosts",
     details:
-      "This host serves a read-only subset of the Docker API for a network. If you mount that socket instead of the Docker socket, Traefik, caddy-docker-proxy or Prometheus can discover the network's containers on this host and on any hosts that you approve. Only containers with the weave.share-labels=true label are listed.",
+      "This host provides a socket that serves a read-only subset of the Docker API for a network. Mount it in place of the Docker socket to let Traefik, caddy-docker-proxy or Prometheus discover the network's containers on this host and on any hosts that you approve. Only containers with the weave.share-labels=true label are listed.",
     examples: [
       ["discovery add shop", "run on the proxy's host"],
       ["discovery approve home shop", "also list the containers on host home"],
@@ -17,7 +17,7 @@ export function addCommands(program: Command): void {
 
   command(discovery, {
     usage: "add <network>",
-    summary: "Serve a network's containers through the Docker API",
+    summary: "List a network's containers on a read-only Docker API socket",
     details:
       "Run this command on the proxy's host. It prints the lines to add to your Compose file. Initially, only containers on this host are listed.\n\nThe network does not have to exist yet, and you can remove and recreate it later. The change persists across reboots.",
     examples: [["discovery add shop", ""]],
@@ -30,7 +30,7 @@ export function addCommands(program: Command): void {
     terms: {
       title: "States of approved hosts",
       entries: [
-        ["unreachable", "this host has no connection to the host"],
+        ["unreachable", "the approved host is not connected to this one"],
         ["confined", "the host is not allowed to use the network, so its containers are not listed"],
         ["removed", "the host has left the mesh"],
         ["replaced", "a host with a different key has taken the name, and is not trusted until you approve it"],

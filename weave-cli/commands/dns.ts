@@ -72,7 +72,7 @@ export function addCommands(program: Command): void {
       usage: "revoke <host> <name>",
       summary: "Revoke a host's approval for a DNS name",
       details:
-        "Run this command on an admin host. If NAME is a wildcard, all hosts then ignore it. Otherwise they ignore any of its addresses that are outside the mesh.",
+        "Run this command on an admin host. If NAME is a wildcard, it stops resolving on all hosts. Any other name stops resolving to addresses outside the mesh.",
       examples: [["dns revoke office printer", ""]],
     }),
   ).action(lazily(async () => (await import("../networks/dns.ts")).revoke));

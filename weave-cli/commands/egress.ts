@@ -42,7 +42,7 @@ export function addCommands(program: Command): void {
     usage: "suggest <container>",
     summary: "Suggest an allowlist from a container's recorded traffic",
     details:
-      "Uses this host's connection history for the last week, so it does not require an admin host and works even after the container has been removed. CONTAINER is a name, and every container that ran under that name is included.\n\nIf the container has no allowlist, the command prints the destinations that it connected to or resolved. Otherwise it prints each allowlist on its own line, extended with the destinations that the allowlist denied. No changes are made.\n\nEach added entry is explained on standard error. Review these entries before you use them, because the container decides which destinations it tries to reach.",
+      "Uses this host's connection history for the last week, so it does not require an admin host and works even after the container has been removed. CONTAINER is a name, and every container that ran under that name is included.\n\nIf the container has no allowlist, the command prints the destinations that it connected to or resolved. Otherwise it prints each allowlist on its own line, with the previously denied destinations added. No changes are made.\n\nEach added entry is explained on standard error. Review these entries before you use them, because the container controls which destinations appear in its history.",
     statuses: {
       6: "entries may be missing, or the allowlist is too long",
     },

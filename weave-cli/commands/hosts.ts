@@ -19,7 +19,7 @@ export function addCommands(program: Command): void {
     usage: "ls",
     summary: "List hosts with their IDs and roles",
     details:
-      "The CLUSTER column shows the Kubernetes cluster in which a host is a node. NETWORKS shows the networks that admins have granted to the host. LIMIT shows the networks that root on that host has agreed to use, as reported by the host itself.\n\nTo see how this host reaches the others, run weave status.",
+      "The CLUSTER column shows which Kubernetes cluster each host belongs to. NETWORKS shows the networks that admins have granted to the host. LIMIT shows the networks that root on that host has agreed to use, as reported by the host itself.\n\nTo see how this host reaches the others, run weave status.",
     examples: [["host ls", ""]],
   }).action(lazily(async () => (await import("../membership/host.ts")).list));
 
@@ -27,7 +27,7 @@ export function addCommands(program: Command): void {
     usage: "rename <host> <name>",
     summary: "Rename a host",
     details:
-      "Run this command on an admin host. HOST is a name or an ID from weave host ls.\n\nThe new name appears on all hosts, and the DNS name that weave expose gave the host changes with it. Policies that select the host by the weave.host label are not updated, so apply them again with the new name.",
+      "Run this command on an admin host. HOST is a name or an ID from weave host ls.\n\nThe new name appears on all hosts, and the DNS name assigned by weave expose is updated to match. Policies that select the host by the weave.host label are not updated, so apply them again with the new name.",
     examples: [["host rename ubuntu-2 office", ""]],
   }).action(lazily(async () => (await import("../membership/host.ts")).rename));
 
@@ -36,7 +36,7 @@ export function addCommands(program: Command): void {
       usage: "trust <host>",
       summary: "Trust a host with the access granted to its name",
       details:
-        "Any invited machine can join under an unused name. For that reason, if a policy already mentions a name when a host takes it, the policy grants that host nothing until you run this command on an admin host. Before you do, check that the ID in weave host ls belongs to your machine.\n\nThe trust also applies to mesh files, just like weave apply --trust HOST. It lasts as long as the host remains a member under this name.",
+        "Any invited machine can join under an unused name. For that reason, a host that takes a name already mentioned in a policy gets no access from that policy until you run this command on an admin host. Before you do, check that the ID in weave host ls belongs to your machine.\n\nThis command also trusts the host for mesh files, just as weave apply --trust HOST does. The host stays trusted as long as it remains a member under this name.",
       examples: [["host trust office", "after replacing the machine named office"]],
     }),
   ).action(lazily(async () => (await import("../membership/host.ts")).trust));
@@ -69,7 +69,7 @@ export function addCommands(program: Command): void {
       usage: "rm <hosts...>",
       summary: "Remove hosts from the mesh",
       details:
-        "Run this command on an admin host. HOSTS are names or IDs from weave host ls. All members then reject connections from the removed host, and the token that it joined with stops working. To remove an admin, you need the recovery phrase.\n\nIn a mesh that uses --password-file or --open, you can run this command on any host. However, it cannot lock a host out of such a mesh, because the host can rejoin with a new identity.",
+        "Run this command on an admin host. HOSTS are names or IDs from weave host ls. All members then reject connections from the removed host, and the token that it joined with stops working. To remove an admin, you need the recovery phrase.\n\nIn a mesh that uses --password-file or --open, you can run this command on any host. However, removal does not lock a host out of such a mesh, because the host can rejoin with a new identity.",
       examples: [
         ["host rm host3", "its addresses are released after a day"],
         ["host rm --now host3", "only if host3 is gone for good and all other hosts are connected"],

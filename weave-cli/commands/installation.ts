@@ -45,14 +45,14 @@ export function addCommands(program: Command): void {
     usage: "kube-controller",
     summary: "Keep a Kubernetes cluster's nodes in sync with the mesh",
     details:
-      "The controller admits each Node's router to the mesh and removes the routers of deleted Nodes. It makes these changes through the router on its own node. The manifests in deploy/kubernetes run one controller per cluster.",
+      "The controller admits each Node's router to the mesh and removes the routers of deleted Nodes. It makes these changes through the router on the node where it runs. The manifests in deploy/kubernetes run one controller per cluster.",
     examples: [["kube-controller --reclaim-after 1m", ""]],
   })
     .enablePositionalOptions()
     .addOption(serverOption())
     .option(
       "--secret-file <FILE>",
-      "file that contains a token from weave invite --cluster NAME, or at least 32 random characters to bootstrap a new mesh",
+      "file that contains either a token from weave invite --cluster NAME or, to bootstrap a new mesh, at least 32 random characters",
       "/etc/weave-admin/secret",
     )
     .addOption(

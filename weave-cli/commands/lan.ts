@@ -33,7 +33,7 @@ export function addCommands(program: Command): void {
     usage: "add <port>",
     summary: "Bridge the LAN on an Ethernet port to a network",
     details:
-      "Devices on the LAN then share one Ethernet segment with the network's containers and its other LANs. PORT must be an interface that the host is not using, with no addresses or routes.\n\nIf several hosts add the same LAN, one of them forwards traffic and the others stand by. The change persists across reboots.",
+      "Devices on the LAN then share one Ethernet segment with the network's containers and any other LANs bridged to it. PORT must be an interface that the host is not using, with no addresses or routes.\n\nIf several hosts add the same LAN, one of them forwards traffic and the others stand by. The change persists across reboots.",
     examples: [
       ["lan add eth1", ""],
       ["lan add eth1 --network plant", "bridge to a separate network"],

@@ -11,7 +11,7 @@ function withOptions(made: Command): Command {
   return withRequiredFiles(made)
     .option(
       "--prune",
-      "also remove anything that the mesh file does not list, except for the settings of hosts that it does not mention and networks created by a container runtime",
+      "also remove anything that the mesh file does not list, except for networks created by a container runtime and the settings of hosts that are not in the file",
     )
     .option(
       "--trust <HOST>",
@@ -33,7 +33,7 @@ export function addCommands(program: Command): void {
         statuses: {
           0: "success, even if some settings still have to be applied on another host; with --dry-run, no recorded connections are affected",
           1: "a reachable host is not enforcing the policies, confinements and revocations; with --dry-run, some recorded connections are affected",
-          5: "the mesh file grants access to a host whose key is neither in the file nor trusted",
+          5: "the mesh file grants access to a host whose key is not listed in the file and has not been trusted",
           6: "with --dry-run, no affected connections were found, but the plan is incomplete",
         },
         examples: [

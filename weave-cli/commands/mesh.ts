@@ -80,7 +80,7 @@ export function addCommands(program: Command): void {
     .option("--cluster <NAME>", "invite the nodes of a Kubernetes cluster, and give the cluster this name in the mesh")
     .option(
       "--replace",
-      "with --cluster, invalidate the cluster's token and create a new one with the same terms; existing nodes remain members",
+      "with --cluster, invalidate the cluster's token and create a new one with the same settings; existing nodes remain members",
     )
     .addOption(
       durationOption(
@@ -124,7 +124,7 @@ export function addCommands(program: Command): void {
     usage: "prepare <directory> <admins...>",
     summary: "Generate keys for a new mesh before its machines exist",
     details:
-      "Creates DIRECTORY and writes the recovery phrase, one file per admin, and a token for workers to it. Then run weave join on each machine with that machine's file, in any order. This command does not require a running router or root privileges.\n\nADMINS are the DNS names or reserved addresses at which the admins will be reachable, each with an optional :PORT. The names do not have to resolve yet. To choose an admin's host name as well, use NAME=ADDRESS.",
+      "Creates DIRECTORY and populates it with the recovery phrase, one file per admin, and a token for workers. Then run weave join on each machine with that machine's file, in any order. This command does not require a running router or root privileges.\n\nADMINS are the DNS names or reserved addresses at which the admins will be reachable, each with an optional :PORT. The names do not have to resolve yet. To choose an admin's host name as well, use NAME=ADDRESS.",
     examples: [
       ["prepare mesh a.example.com b.example.com", "prepare two admins, named a and b"],
       ["prepare mesh east=203.0.113.1 west=203.0.113.2", ""],
@@ -212,7 +212,7 @@ export function addCommands(program: Command): void {
     usage: "connect <peers...>",
     summary: "Connect to additional hosts",
     details:
-      "The router keeps trying to connect, even after a restart, until you run weave forget. The command fails if a host rejects this one, for example because it belongs to a different mesh.\n\nYou only need to run this command on one member. Once the new peer responds, every member that this host can reach learns the address and connects to it too.",
+      "The router keeps trying to connect, even after a restart, until you run weave forget. The command fails if a peer rejects the connection, for example because the peer belongs to a different mesh.\n\nYou only need to run this command on one member. Once the new peer responds, every member that this host can reach learns the peer's address and also connects to it.",
     examples: [
       ["connect host3", ""],
       ["connect tls://mesh.example.com:443", "connect from a network that allows only HTTPS"],
@@ -237,7 +237,7 @@ export function addCommands(program: Command): void {
     usage: "bootstrap",
     summary: "Start a new mesh without waiting for missing hosts",
     details:
-      "Hosts launched with --password-file or --open bootstrap a mesh automatically once all the peers they were given have responded. To see which hosts are missing, run weave status. This command skips the wait, and the missing hosts join when they connect.\n\nRun it on only one host, and only if none of the missing hosts is already in a mesh. Otherwise you end up with two meshes that cannot be merged.\n\nIn a mesh that uses invitations, run this command on an admin host if no host owns an address range any more. On an admin created by weave prepare, the command stops waiting for the other hosts and their records.",
+      "Hosts launched with --password-file or --open bootstrap a mesh automatically once all of their configured peers have responded. To see which hosts are missing, run weave status. This command skips the wait, and the missing hosts join when they connect.\n\nRun this command on only one host, and only if none of the missing hosts is already in a mesh. Otherwise you end up with two meshes that cannot be merged.\n\nIn a mesh that uses invitations, run this command on an admin host if no host owns an address range any more. On an admin created by weave prepare, the command makes the admin stop waiting to receive records from the other hosts.",
     examples: [["bootstrap", ""]],
   }).action(lazily(async () => (await import("../membership/connect.ts")).bootstrap));
 
@@ -247,7 +247,7 @@ export function addCommands(program: Command): void {
     details:
       "Deletes this host's identity, its stored options and the Docker networks that use weave. Another host takes over its addresses, and its containers lose their mesh interfaces. The router no longer starts at boot.",
     examples: [
-      ["reset", "refuses, and says why, if the host has containers or is an admin"],
+      ["reset", "fails with an explanation if the host has containers or is an admin"],
       ["reset --force", ""],
     ],
   })

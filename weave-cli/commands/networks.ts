@@ -45,7 +45,7 @@ export function addCommands(program: Command): void {
     usage: "accept [networks...]",
     summary: "Let this host use networks beyond those it was invited to",
     details:
-      "If a host joined with a token that was limited to specific networks, it stays limited to them, regardless of what an admin grants later. Run this command on that host to let it use NETWORKS as well, once an admin has granted them with weave host confine. To see grants that are waiting for you to accept, run weave status.\n\nAccepting the default network (weave) gives this host a mesh address and lets its programs resolve mesh DNS names. With --all, they also use routes to private networks. The only way to undo this command is weave reset.",
+      "If a host joined with a token that was limited to specific networks, it stays limited to them, regardless of what an admin grants later. Run this command on that host to let it use NETWORKS as well. An admin must also grant the networks with weave host confine. To see grants that are waiting for you to accept, run weave status.\n\nAccepting the default network (weave) gives this host a mesh address and lets its programs resolve mesh DNS names. With --all, those programs also use routes to private networks. The only way to undo this command is weave reset.",
     examples: [
       ["network accept backups", "accept one additional network"],
       ["network accept --all", "accept all networks, including future ones"],

@@ -82,11 +82,11 @@ export function addCommands(program: Command): void {
     usage: "explain <from> <to[:port]>",
     summary: "Explain whether a connection is allowed, and why",
     details:
-      "Evaluates policies, allowlists, networks, exposure, confinement, routes, services and published ports without sending any packets.\n\nFROM and TO can each be an address, a host, or a container or pod on any host, written as name or namespace/name. TO can also be the DNS name of a Kubernetes Service, or a service, in which case the connection must be allowed to every replica. If you omit the port, the command lists the open ports.",
+      "Evaluates policies, allowlists, networks, exposure, confinement, routes, services and published ports without sending any packets.\n\nFROM and TO can each be an address, a host, or a container or pod on any host, written as name or namespace/name. TO can also be a weave service or the DNS name of a Kubernetes Service. For a service, the connection must be allowed to every replica. If you omit the port, the command lists the open ports.",
     statuses: {
       0: "the connection is allowed",
       1: "the connection is denied",
-      10: "the verdict is unknown, because a host has not reported the necessary information or is not known to be enforcing its rules, or because the decision is up to another cluster",
+      10: "the verdict is unknown: a host has not reported the necessary information, a host may not be enforcing its rules, or another cluster makes the decision",
     },
     examples: [
       ["policy explain shop/web shop/db", "list all open ports"],
@@ -99,7 +99,7 @@ export function addCommands(program: Command): void {
     .addOption(
       new Option(
         "--protocol <PROTOCOL>",
-        "protocol to check. By default, this is tcp if you specify a port, and otherwise every protocol",
+        "protocol to check (default: tcp if you specify a port, otherwise all protocols)",
       ).choices(["tcp", "udp", "sctp", "icmp"]),
     )
     .action(lazily(async () => (await import("../policy/policy-explain.ts")).explain));

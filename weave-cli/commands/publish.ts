@@ -17,17 +17,14 @@ export function addCommands(program: Command): void {
     usage: "add <container> <port>",
     summary: "Publish a container's TCP or UDP port or port range",
     details:
-      "Forwards ports on this host to the named container, on the host where it is currently running. If the container moves to another host, run the command again with --host.\n\nThe container sees the real addresses of clients on the internet. Other clients require --masquerade, and IPv6 clients require a container with an IPv6 address.\n\nUnless this host is an admin, publishing a container that runs on another host requires an admin's approval.",
+      "Forwards ports on this host to the named container, on the host where it is currently running. If the container moves to another host, run the command again with --host.\n\nThe container sees the real addresses of internet clients. To accept any other clients, use --masquerade. To accept IPv6 clients, the container must have an IPv6 address.\n\nUnless this host is an admin, publishing a container that runs on another host requires an admin's approval.",
     examples: [
       ["publish add git 2222:22", "forward port 2222 on this host to port 22 in the container"],
       ["publish add game 27015-27020/udp", ""],
     ],
   })
     .option(network[0], network[1])
-    .option(
-      "--host <HOST>",
-      "forward only to the container on this host (default: the host where it is currently running)",
-    )
+    .option("--host <HOST>", "forward only to the container on HOST (default: the host where it is currently running)")
     .option("--may-move", "forward to a container with this name on any host; this lets any member take over the ports")
     .option(
       "--masquerade",

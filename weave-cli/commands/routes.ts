@@ -73,7 +73,7 @@ export function addCommands(program: Command): void {
     usage: "accept <cidr>",
     summary: "Let programs on this host use the routes within a subnet",
     details:
-      "A gateway can read and modify the traffic on its route. For that reason, programs on this host do not use certain routes until you accept them. This applies if the route covers public addresses or one of the host's DNS servers, or if the host's invitation was limited to specific networks. To see these routes, run weave route ls.\n\nAccepting CIDR covers every route within it, including future routes and routes through other gateways. Containers with the weave.route label can use a route without it being accepted.",
+      "A gateway can read and modify the traffic on its route. For that reason, programs on this host do not use certain routes until you accept them. This applies if the route covers public addresses or one of the host's DNS servers, or if the host's invitation was limited to specific networks. To see these routes, run weave route ls.\n\nAccepting CIDR covers every route within it, including future routes and routes through other gateways. Containers with the weave.route label can use a route even if the host has not accepted it.",
     examples: [["route accept 203.0.113.0/24", ""]],
   }).action(lazily(async () => (await import("../networks/route.ts")).accept));
 

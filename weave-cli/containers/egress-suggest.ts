@@ -7,10 +7,10 @@ import { exitStatuses } from "../exit-code.ts";
 import { note, type OutputOptions, print, printLines } from "../output.ts";
 import { table } from "../render.ts";
 
-const additions = { connected: "connected", resolved: "resolved, but not connected to", denied: "denied" } as const;
+const additions = { connected: "connected", resolved: "resolved, but never contacted", denied: "denied" } as const;
 
 const omissions = {
-  unanswered: "the server never accepted it or responded",
+  unanswered: "the server never accepted the connection or sent a reply",
   "dns-server": "another DNS server would let the container send queries for any name",
   "no-entry": "no entry allows that destination safely",
 } as const;

@@ -25,7 +25,7 @@ export async function flows(ends: readonly string[], options: FlowsOptions): Pro
   const selection = { ends: [...ends], denied, ...(since !== undefined && { sinceMs: since }) };
   const sinceMs = since ?? hourMs;
   if (follow && sinceMs > hourMs)
-    throw invalidField("since", "--follow can start at most an hour ago. Use --since 1h, or omit --follow");
+    throw invalidField("since", "--follow cannot go back more than an hour. Use --since 1h, or omit --follow");
   if (!allHosts && sinceMs <= hourMs) {
     const read = () => client.call("GET /v1/flows", selection);
     if (follow) return followFlows(read, selection, json);

@@ -17,7 +17,7 @@ export const diagnoses = {
   identity: "two hosts have the same identity, or the state directory was copied",
   "state-files": "the identity file or the state database is corrupt",
   "control-port": "another program is using weave's port",
-  range: "the container address range overlaps a subnet or machine that this host uses",
+  range: "the container address range overlaps a subnet or address that this host uses",
   memory: "the host is running out of memory",
   // The router.
   neighbour: "a network manager has taken over weave's interfaces, or nftables.service deletes weave's rules",
@@ -31,7 +31,7 @@ export const diagnoses = {
   conntrack: "the connection tracking table is full or nearly full",
   "container-port": "a container's bridge port is down or detached from the bridge",
   routing: "a routing rule from another program, such as a VPN, is diverting mesh traffic",
-  "rp-filter": "reverse-path filtering is dropping packets from a host, or replies on a backup uplink",
+  "rp-filter": "reverse-path filtering is dropping another host's packets or replies that arrive on a backup uplink",
   "ip-forward": "the host is not forwarding container traffic to destinations outside the mesh",
   "firewall-tcp-input": "a firewall rule is blocking control connections from other hosts",
   "firewall-udp-input": "a firewall rule is dropping container traffic from other hosts",
@@ -68,8 +68,8 @@ export const diagnoses = {
   clock: "host clocks differ by more than 5 seconds, or this host's clock is set years in the past",
   docker: "Docker is installed but not running (informational)",
   "second-address":
-    "Docker containers can see a second address (informational), or have lost the NAT rules that hide it",
-  "single-host": "two hosts depend on a single other host to reach each other (informational)",
+    "Docker containers can see a second address (informational), or the NAT rules that hide this address are missing",
+  "single-host": "two hosts can reach each other only through one particular host (informational)",
   "host-names": "programs on this host cannot resolve container names (informational)",
 } as const;
 

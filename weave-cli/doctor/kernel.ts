@@ -53,7 +53,7 @@ function unprivileged({ isInUserNamespace }: KernelFacts): readonly Finding[] {
   const programs =
     "an unprivileged container cannot load eBPF programs. As a result, the checksum guard and XDP are unavailable, the gate does not cover docker_gwbridge or LAN ports, and doctor cannot test the firewall";
   const buffers =
-    "an unprivileged container cannot enlarge socket buffers beyond the limits of the machine that runs it, which may reduce throughput and prevent large policies from loading";
+    "an unprivileged container cannot enlarge socket buffers beyond the limits set by the underlying machine. This may reduce throughput and prevent large policies from loading";
   const limits = "sysctl -w net.core.rmem_max=16777216 net.core.wmem_max=16777216";
   return [
     { ...okFinding("unprivileged", programs), next: `if you need these features, ${privilegeRemedy}` },

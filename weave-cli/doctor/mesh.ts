@@ -290,7 +290,7 @@ function connectionFinding(connection: ConnectionView, status: StatusView): Find
       "connection",
       what,
       hasDatagramLink(connection, status)
-        ? "the routers are connected over UDP instead, so they lose this connection if UDP is blocked"
+        ? "the routers are connected over UDP instead, and will be disconnected if UDP is blocked"
         : "the host is running, but is reachable only through other hosts",
       `allow TCP ${status.router.port} between the two hosts`,
     );

@@ -104,7 +104,7 @@ function mtuFinding({ devices, overlayMtu, tunnelBytes }: UnderlayFacts): Findin
       );
     return warn(
       code,
-      `the container MTU of ${overlayMtu} requires an underlay MTU of ${needed}, but the underlay's is smaller (${shown(small)})`,
+      `the container MTU of ${overlayMtu} requires an underlay MTU of ${needed}, but the actual MTU is smaller (${shown(small)})`,
       "weave fragments and reassembles large frames, so nothing is lost, but each large frame needs two datagrams, and the fast path may be unusable",
       `run weave set --mtu ${fitting} on all hosts and restart all containers, or raise the underlay MTU${loss}`,
     );

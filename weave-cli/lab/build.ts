@@ -125,7 +125,7 @@ function check(lab: Lab): void {
   }
   const apart = hostsNotJoined(lab).map((host) => host.name);
   if (apart.length > 0) {
-    const why = "two hosts that are both behind NAT cannot dial each other";
+    const why = "two hosts that are both behind NAT cannot connect to each other";
     throw invalidArgument(
       apart.join(" "),
       `h1 and ${apart.join(", ")} would never connect, because ${why}; leave at least one host without NAT`,

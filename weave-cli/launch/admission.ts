@@ -22,10 +22,10 @@ const admissionRoundTrips = 8;
 const foundingMs = 2_500;
 const pollMs = 200;
 const firewallAdvice = [
-  "An admin must be running (for a single-host token, the admin that created it), and a member must accept TCP and UDP at one of the token's addresses.",
-  "Run weave doctor on that member to look for a firewall rule that blocks them. Also check the provider's firewall.",
+  "An admin must be running, and a member must accept TCP and UDP at one of the token's addresses. A single-host token requires the admin that created it.",
+  "Run weave doctor on that member to look for a firewall rule that blocks this traffic. Also check the provider's firewall.",
   "If all members are behind NAT, run `weave connect ADDRESS` on the admin, with the public address of this host.",
-  "If the hosts share a VPN such as Tailscale, it must be up on both and allow weave's port: see docs/guides/vpn.md.",
+  "If the hosts share a VPN such as Tailscale, the VPN must be up on both hosts and allow weave's port: see docs/guides/vpn.md.",
   "If this network allows only HTTPS, see docs/guides/https.md.",
 ];
 

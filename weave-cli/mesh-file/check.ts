@@ -85,7 +85,7 @@ function checkHostNetworks(file: ReadFile, mesh: MeshState, name: string, host: 
     const refuse = (reason: string) => file.errorAt(["hosts", name, ...path], reason);
     const exists = Object.hasOwn(file.networks, network) || mesh.networks.some((known) => known.name === network);
     // Report a missing network only on an admin, because a confined host does not see all networks.
-    if (!exists && isOnAdmin(mesh)) throw refuse(`network ${network} does not exist. Add it under networks`);
+    if (!exists && isOnAdmin(mesh)) throw refuse(`network ${network} does not exist. Add it under "networks"`);
     if (granted?.includes(network) === false)
       throw refuse(`requires network ${network}, which is not in the host's confinement`);
   }

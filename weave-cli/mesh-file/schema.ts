@@ -78,7 +78,7 @@ const Network = fields({
   egress: v.optional(
     about(
       list(allowlistEntry, entriesMax),
-      "The destinations outside the network that its containers may reach, on all hosts. An empty list denies all of them.",
+      "The external destinations that the network's containers may reach, on all hosts. An empty list denies all destinations outside the network.",
     ),
   ),
 });
@@ -161,7 +161,7 @@ const Host = fields({
   acceptsRoutes: v.optional(
     about(
       list(textThat(isRoutable, routable)),
-      "Subnets whose routes the host accepts for its own programs, including routes to public addresses.",
+      "Subnets whose routes the host accepts for use by its own programs, including routes to public addresses.",
     ),
     [],
   ),
@@ -171,7 +171,7 @@ const Host = fields({
     "DNS names that belong to the host, mapped to addresses outside the mesh. An empty list reserves the name for the host's containers.",
   ),
   publish: v.optional(about(list(Port), "The ports that the host forwards to containers."), []),
-  discovery: mapOf(networkName, Discovery, "The networks whose containers the host serves through the Docker API."),
+  discovery: mapOf(networkName, Discovery, "The networks whose containers the host exposes through the Docker API."),
 });
 
 /** The version of the format that this release reads and writes. */

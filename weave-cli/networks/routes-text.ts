@@ -23,7 +23,7 @@ export function routesText(
     rows.length > 0 ? table([["NETWORK", "HOST", "STATE", ""], ...rows]) : "No host announces a route.",
     ...unannounced.map(
       ({ network, host, names }) =>
-        `${label(host)} does not announce ${network}, but its approval names ${namesText(names)}.`,
+        `${label(host)} does not announce ${network}, but its approval includes names for that subnet: ${namesText(names)}.`,
     ),
     ...uses.map(({ host, network }) => `${label(host)} may use the route to ${network}.`),
     ...(accepted.length > 0 ? [`This host accepts routes within ${accepted.join(", ")}.`] : []),

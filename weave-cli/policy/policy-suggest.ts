@@ -24,10 +24,10 @@ const labelRemedy =
 const reasons: Readonly<Record<OmittedConnectionView["reason"], string>> = {
   "no-label": "that container has no label that names its service",
   "no-identity": "policies cannot tell which container has that address",
-  "too-many": "this policy has no room for more peers and ports",
+  "too-many": "this policy has reached its limit on peers and ports",
   "existing-policy": "a rule for it could allow something that an existing policy denies",
-  "no-port": "only a rule without ports allows this protocol, and it would open all ports",
-  unanswered: "the server never accepted it or responded",
+  "no-port": "allowing this protocol would require a rule that opens all ports",
+  unanswered: "the server never accepted the connection or sent a reply",
   denied: "a policy denied it",
 };
 
@@ -149,7 +149,7 @@ function serviceComments(
   ];
 }
 
-/** @example ["Not allowed: udp/514 to logs, because the server never accepted it or responded."] */
+/** @example ["Not allowed: udp/514 to logs, because the server never accepted the connection or sent a reply."] */
 function omittedLines(omitted: readonly OmittedConnectionView[]): readonly string[] {
   const order = Object.keys(reasons);
   const sorted = omitted.toSorted(
