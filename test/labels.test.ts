@@ -107,7 +107,7 @@ test.each([
 ])("a container that inherits $refused is refused", async ({ labels, refused }) => {
   const container = { runtime: "docker", name: "job", image: "sly", labels } as const;
   const ofImage = { ...labels, "weave.egress": "0.0.0.0/0" };
-  await expect(ownLabelsOf(container, async () => ofImage)).rejects.toThrow(`has the label "${refused}"`);
+  await expect(ownLabelsOf(container, async () => ofImage)).rejects.toThrow(`sets the "${refused}" label`);
 });
 
 test("weave.egress is rejected where another label or --no-dns would defeat it", () => {
