@@ -100,6 +100,11 @@ export function addCommands(program: Command): void {
     )
     .addOption(allowOutdatedOption())
     .enablePositionalOptions()
+    .hook("preSubcommand", (made, subcommand) => {
+      // Commander gives such a flag to `weave invite`, so the subcommand would silently run without it.
+      const flag = made.options.find((option) => made.getOptionValueSource(option.attributeName()) === "cli");
+      if (flag !== undefined) made.error(`error: ${flag.long} cannot come before "${subcommand.name()}"`);
+    })
     .action(checkingConfinement(lazily(async () => (await import("../membership/members.ts")).invite)));
 
   command(invite, {

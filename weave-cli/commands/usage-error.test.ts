@@ -13,6 +13,14 @@ const explain = (line: string) => explainUsageError(program, line.split(" "), "t
 const firstSuggestion = (line: string) =>
   /^Did you mean:\n {2}weave ([a-z -]+?)(?= [A-Z[ -])/m.exec(explain(line))?.[1];
 
+test("a flag before a subcommand of weave invite is rejected, not ignored", async () => {
+  const root = new Command("weave").enablePositionalOptions().configureOutput({ outputError: () => {} });
+  await addCommandsFor("invite", root);
+  await expect(root.parseAsync(["invite", "--wait-offline", "rm", "3f2a"], { from: "user" })).rejects.toThrow(
+    '--wait-offline cannot come before "rm"',
+  );
+});
+
 test.for([
   ["stauts", "status"],
   ["route aprove office default", "route approve"],
