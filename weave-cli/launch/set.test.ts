@@ -18,6 +18,7 @@ test.each([
   ["flows=off no-dns=true no-ipv6=false", "Run: weave set --no-flows --no-dns --ipv6"],
   ["peers=h1", "weave connect"],
   ["relais=off", "weave set --help-all"],
+  ["join=weave-CiAAAA", "--join: this flag applies only to weave launch"],
   ["false", "a switch takes no value"],
 ])("the arguments %s are rejected with a remedy", (line, remedy) => {
   expect(argumentsError(line.split(" ")).message).toContain(remedy);

@@ -33,8 +33,7 @@ export async function set(words: readonly string[], options: Readonly<Record<str
   const flags = flagsOf(options);
   if (flags.size === 0) return list(json);
   const oneTime = oneTimeOptions.find((name) => flags.has(name));
-  if (oneTime !== undefined)
-    throw invalidSetting(`--${oneTime}`, "this flag applies only to weave launch, and is never stored");
+  if (oneTime !== undefined) throw neverStored(oneTime);
   assertRoot("set");
   if (flags.size === 1 && flags.has("log-level") && (await runsInForeground())) {
     // Such a router cannot be restarted from here, and in Kubernetes its weave.conf is read-only.
@@ -140,6 +139,8 @@ export function argumentsError(words: readonly string[]): WeaveError {
   const [first = ""] = words;
   const settings = words.length === 2 && !words.join().includes("=") ? [words.join("=")] : words;
   if (/^peers\b/.test(first)) return invalidSetting(first, peersRemedy);
+  const oneTime = oneTimeOptions.find((name) => settings.some((setting) => setting.split("=")[0] === name));
+  if (oneTime !== undefined) return neverStored(oneTime);
   const flags = settings.map(flagMeantBy);
   if (flags.every((flag) => flag !== undefined))
     return invalidSetting(first, `options are set with flags. Run: weave set ${flags.join(" ")}`);
@@ -147,6 +148,10 @@ export function argumentsError(words: readonly string[]): WeaveError {
     first,
     "weave set takes only flags, such as --relay off or --no-dns, and a switch takes no value. See weave set --help-all",
   );
+}
+
+function neverStored(name: string): WeaveError {
+  return invalidSetting(`--${name}`, "this flag applies only to weave launch, and is never stored");
 }
 
 /** Translates `relay=off` to `--relay off`, and `dns=false` to `--no-dns`. Undefined if the meaning is not clear. */
