@@ -208,7 +208,7 @@ function assertNoAdminKeyIn(words: readonly unknown[]): void {
     );
 }
 
-/** Rejects `--no-flows`, which would otherwise turn flows on and dial a host named `off`. @throws CONFIG_INVALID */
+/** Rejects `--flows off`, which would otherwise turn flows on and dial a host named `off`. @throws CONFIG_INVALID */
 export function assertNoSwitchValueIn(words: readonly string[], flags: Flags): void {
   const value = words.find((word) => ["on", "off", "true", "false"].includes(word));
   const name = [...flags.keys()].find(isSwitch);
