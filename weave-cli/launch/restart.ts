@@ -1,5 +1,6 @@
 /** `weave restart`, and the restart with which `weave set` applies a change. The datapath process keeps forwarding. */
 import { existsSync } from "node:fs";
+import { invalidSetting } from "../../api/config-file.ts";
 import type { LaunchOrders } from "../../api/launch-orders.ts";
 import { runPaths } from "../../api/paths.ts";
 import type { StatusView } from "../../api/status.ts";
@@ -9,7 +10,7 @@ import { assertRoot, cliError } from "../error.ts";
 import { note, print } from "../output.ts";
 import { hasLostSupervisor, supervisorPid } from "../service/processes.ts";
 import { checkOrders, runningRouter, startRouter } from "../service/router-service.ts";
-import { readSettings } from "../service/stored-settings.ts";
+import { hasIdentity, readSettings } from "../service/stored-settings.ts";
 import { isRouterUnit } from "../service/systemd.ts";
 import { assureReady } from "../status/status.ts";
 import { awaitHostNames } from "./await-host-names.ts";
@@ -41,6 +42,12 @@ export async function restart({ json = false, timeout }: RestartOptions): Promis
   const orders = { configuration: readSettings(), arguments: [] };
   // Check first, so that a mistake in weave.conf does not leave the host without a router.
   await checkOrders(orders);
+  // A router that starts without its identity would create a new mesh.
+  if (!hasIdentity())
+    throw invalidSetting(
+      "state-dir",
+      "the directory does not contain this host's identity. Restore the option in weave.conf, or run weave stop and move the directory first",
+    );
   if (!json) note("weave: restarting the router");
   const status = await startRouter(orders);
   await assureReady(timeout, "the router has restarted, but the host is not ready");
@@ -88,6 +95,6 @@ async function isSupervised(): Promise<boolean> {
 function notRestartable(): WeaveError {
   return cliError(
     "SETUP_NOT_POSSIBLE",
-    "cannot restart a router without a supervisor. If it was started with --foreground, as in a lab or in Kubernetes, change its flags there. Otherwise run weave launch first",
+    "cannot restart a router without a supervisor. If it was started with --foreground, as in a lab or in Kubernetes, restart it or change its flags wherever it was started. Otherwise, run weave launch first",
   );
 }

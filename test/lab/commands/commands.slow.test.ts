@@ -484,6 +484,11 @@ describe("set", () => {
     expect((await router()).pid).toBe(before.router.pid);
 
     await mesh.ok("h1", "sed", "-i", "s/^conn-limit = 1$/conn-limit = 60/", "/etc/weave/weave.conf");
+    await mesh.ok("h1", "sh", "-c", "echo 'state-dir = /var/lib/weave/other' >>/etc/weave/weave.conf");
+    await fails(2, "CONFIG_INVALID", "restart");
+    expect((await router()).pid).toBe(before.router.pid);
+
+    await mesh.ok("h1", "sed", "-i", "/^state-dir = .*other$/d", "/etc/weave/weave.conf");
     expect(await json("restart")).toEqual({ changed: true, restarted: true });
     expect(await statusOf("h1", "status", "--ready")).toBe(0);
     expect([await limit(), (await statusOfH1()).datapath.pid]).toEqual([60, before.datapath.pid]);
