@@ -7,6 +7,7 @@ import { escapeControls } from "../../base/printable.ts";
 import { sharedValuesOf } from "../../features/policy/mesh-objects.ts";
 import { type EnforcedChange, printEnforced, type WaitOptions } from "../enforcement.ts";
 import { cliError } from "../error.ts";
+import { exitStatusOf } from "../exit-code.ts";
 import { note, type OutputOptions, print, printLines } from "../output.ts";
 import { followEffect, predictEffect, printDryRun, withOutdated } from "../plan/effect.ts";
 import { changeLines, type Effect, effectLines, planJson, planLines, type Plan as Shown } from "../plan/plan-text.ts";
@@ -32,6 +33,8 @@ export async function apply(options: Options): Promise<void> {
     const shown = { ...plan, connections: withOutdated(await predictEffect(client, steps), outdated) };
     printDryRun(options, resultOf(shown), [...planLines(shown), ...remarkLines(plan)]);
     noteWarnings(plan, options);
+    // The real run would fail in the same way.
+    if (plan.untrusted.length > 0) process.exitCode = exitStatusOf("HOST_NOT_TRUSTED");
   } else if ("meshFile" in input) await applyMeshFile(client, input.meshFile, options);
   else await applyManifests(client, input.manifests, options);
 }

@@ -125,6 +125,7 @@ test("a new server gets nothing until the admin trusts it, and then every servic
   expect(early).toContain(`+ ${vps}: published port 8080:80/tcp to h1c1 on ${home}`);
   expect(early).toContain(`approval to publish 80/tcp of h1c1 is waiting for weave apply on ${home}`);
 
+  expect((await attempt(home, `apply --dry-run -f ${file()}`)).status).toBe(5);
   const refused = await attempt(home, `apply -f ${file()}`);
   expect(refused).toMatchObject({
     status: 5,
