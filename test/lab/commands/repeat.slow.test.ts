@@ -222,7 +222,8 @@ describe("two hosts", () => {
       ["egress add --network back --mesh a.example b.example", "egress rm --network back --mesh a.example"],
       ["egress ls", "egress unrestrict back", "export", "status", "doctor", "version"],
     ].flat();
-    for (const line of lines) {
+    const { id } = await lab.client("h1").call("POST /v1/members/invitations", {});
+    for (const line of ["restart", `invite rm ${id}`, ...lines]) {
       const { stdout, stderr } = await shell("h1", `weave ${line} --json`);
       expect(stdout, `${line}: ${stderr}`).not.toBe("");
       noteStableFields(line, stdout);
