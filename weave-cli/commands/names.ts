@@ -23,11 +23,12 @@ export const spellings: Readonly<Record<string, readonly string[]>> = {
  * noun with one of our verbs. Guesses that differ from a command only in spelling or word order need no entry.
  */
 const guesses: readonly (readonly [commands: string, guesses: string])[] = [
-  ["launch", "up, start, init, run"],
+  ["launch", "up, start, init, launch-router"],
   ["stop", "down, shutdown"],
+  ["stop, reset", "logout"],
   ["restart", "reload"],
-  ["reset", "uninstall, logout, host leave"],
-  ["invite, join", "token, login, enroll, invite add, host add, host invite, host join"],
+  ["reset", "uninstall, host leave"],
+  ["invite, join", "token, join-token, swarm, login, enroll, invite add, host add, host invite, host join"],
   ["invite ls", "invitation, invite show"],
   ["invite rm", "cancel, invite revoke"],
   ["forget, detach", "disconnect"],
@@ -39,16 +40,16 @@ const guesses: readonly (readonly [commands: string, guesses: string])[] = [
   ["host confine", "restrict, limit, isolate"],
   ["admin add", "promote, recover, recovery"],
   ["admin rm", "demote, dismiss"],
-  ["ps", "container, ip"],
-  ["attach", "network connect, network attach"],
+  ["ps", "container, pod, ip, inspect"],
+  ["attach", "run, network connect, network attach"],
   ["detach", "network disconnect, network detach"],
   ["hide", "unexpose"],
-  ["publish add", "port, forward"],
+  ["publish add", "port, forward, port-forward, serve, funnel"],
   ["publish rm", "unpublish"],
   ["route add", "advertise, gateway"],
-  ["dns lookup", "resolve, dig, query"],
+  ["dns lookup", "resolve, dig, query, dns get, dns show"],
   ["egress add", "allow, allowlist"],
-  ["apply", "import, policy add, policy apply"],
+  ["apply", "import, create -f, policy add, policy apply"],
   ["policy suggest", "generate, learn"],
   ["policy explain, trace", "check, test"],
   ["export", "backup, dump"],
@@ -56,8 +57,19 @@ const guesses: readonly (readonly [commands: string, guesses: string])[] = [
   ["doctor", "netcheck, diagnose, health"],
   ["flows", "connection, traffic"],
   ["capture", "tcpdump"],
+  ["ipam", "whois"],
+  ["cni install", "setup"],
   ["report", "bugreport"],
 ];
+
+/** Maps flags of `tailscale up` and `tailscale set` to the commands that do their jobs here. */
+export const guessedFlags: ReadonlyMap<string, string> = new Map([
+  ["--advertise-routes", "route add"],
+  ["--advertise-exit-node", "route add"],
+  ["--exit-node", "route add"],
+  ["--accept-routes", "route accept"],
+  ["--hostname", "host rename"],
+]);
 
 /** Maps a wrong guess to the commands that the user probably meant. */
 export const guessedCommands: ReadonlyMap<string, readonly string[]> = new Map(

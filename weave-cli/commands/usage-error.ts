@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import { maxOf } from "../../base/lists.ts";
 import { similarWord } from "../similar-word.ts";
 import { argumentsText, examplesText, fullName, subcommandsOf, textOf } from "./command.ts";
-import { guessedCommands, spellings } from "./names.ts";
+import { guessedCommands, guessedFlags, spellings } from "./names.ts";
 
 /**
  * Returns the error message for a rejected command line. It lists the commands that the user may have meant or, if the
@@ -15,7 +15,11 @@ import { guessedCommands, spellings } from "./names.ts";
 export function explainUsageError(program: Command, words: readonly string[], reason: string): string {
   const { command, rest } = resolve(program, words);
   const [next = "-"] = rest;
-  if (command.commands.length === 0 || next.startsWith("-")) return [reason, ...usageLines(command)].join("\n");
+  if (command.commands.length === 0 || next.startsWith("-")) {
+    const instead = rest.flatMap((word) => guessedFlags.get(word.replace(/=.*/s, "")) ?? []);
+    const commands = [...new Set(instead)].map((name) => resolve(program, name.split(" ")).command);
+    return [reason, ...section("Did you mean:", commands), ...usageLines(command)].join("\n");
+  }
 
   const typed = `${fullName(command)} ${next}`.trim();
   const meant = likelyCommands(program, words);
@@ -60,6 +64,9 @@ function likelyCommands(program: Command, [first = "", second = ""]: readonly st
     noun === undefined
       ? [
           named(`${singular(second)} ${verb}`), // weave get hosts
+          guessed(`${singular(second)} ${verb}`), // weave describe host
+          verb === "ls" ? guessed(singular(second)) : [], // weave get pods
+          guessed(`${first} ${second}`),
           named(`${singular(first)} ${standardVerb(second || "ls")}`), // weave networks
           guessed(`${singular(first)} ${standardVerb(second)}`),
           guessed(singular(first)),
@@ -68,6 +75,7 @@ function likelyCommands(program: Command, [first = "", second = ""]: readonly st
           similar(program, first),
         ]
       : [
+          guessed(`${noun.name()} ${second}`),
           guessed(`${noun.name()} ${verb}`),
           named(`${noun.name()} ${verb}`),
           similar(noun, second),
@@ -84,7 +92,7 @@ function standardVerb(word: string): string {
 }
 
 function singular(word: string): string {
-  return word.replace(/ies$/, "y").replace(/(?<=[^su])s$/, "");
+  return word.replace(/ies$/, "y").replace(/(?<=[^isu])s$/, "");
 }
 
 function usageLines(command: Command): readonly string[] {
