@@ -50,7 +50,7 @@ describe("a mesh of 4 hosts and 4,096 addresses", () => {
     const advice = /without a response from h2, .* remove it with weave host rm/;
     expect(await tries("h1", "host", "rm", "--now", "h3")).toMatchObject({
       status: 0,
-      stdout: "ejected h3\nenforced on 1 of 2 hosts\n  h2 is offline, and may not enforce this until it reconnects\n",
+      stdout: "removed h3\nenforced on 1 of 2 hosts\n  h2 is offline, and may not enforce this until it reconnects\n",
       stderr: expect.stringMatching(advice),
     });
     await eventually(async () => (await statusOf("h1")).ipam.state).toBe("unconfirmed");

@@ -132,7 +132,7 @@ test("the admin refuses what older hosts cannot enforce, names them, and changes
 test("after an override, an older host closes the policy's namespace and says so", async () => {
   const { status, stdout, stderr } = await onAdmin(`apply --allow-outdated -f ${await fileOf(closeDatabases)}`);
   expect([status === 0, stdout + stderr]).toEqual([false, expect.stringContaining("Upgrade weave on h2")]);
-  expect(stdout).toContain("! h2, h3 cannot read policy/shop/databases, and will block all traffic");
+  expect(stdout).toContain("! h2, h3 cannot read policy/shop/databases and will block all traffic");
   expect(await answering()).toBe("oldBlog friend");
   const problem =
     "policy/shop/databases requires feature level 2, so h2 is blocking all traffic to and from its containers";
