@@ -126,7 +126,7 @@ export const apiErrors = {
   /** A cluster cannot admit this key: it was ejected, or is a former member from outside that cluster. */
   NODE_KEY_REFUSED: "refused",
   /** Another admin has ejected the host too, and only that admin can undo its ejection. */
-  EJECTED_BY_ANOTHER: "refused",
+  REMOVED_BY_ANOTHER: "refused",
   /**
    * The admin cannot admit an ejected host again. It has not received the host's earlier admission, so it does not know
    * which networks and which cluster the host had.

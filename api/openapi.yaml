@@ -657,7 +657,7 @@ paths:
                 properties: {changed: {type: boolean, description: False if nothing needed to change.}}
                 required: [changed]
         default:
-          description: Failure, NOT_AN_ADMIN, PEER_UNKNOWN, EJECTED_BY_ANOTHER, ADMISSION_UNKNOWN, ADMIN_FULL
+          description: Failure, NOT_AN_ADMIN, PEER_UNKNOWN, REMOVED_BY_ANOTHER, ADMISSION_UNKNOWN, ADMIN_FULL
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/members/nodes:
     post:

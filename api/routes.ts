@@ -220,7 +220,7 @@ export const routes = {
     summary: "Readmit a removed host",
     request: AdmitRequest,
     answer: ChangeView,
-    errors: ["NOT_AN_ADMIN", "PEER_UNKNOWN", "EJECTED_BY_ANOTHER", "ADMISSION_UNKNOWN", "ADMIN_FULL"],
+    errors: ["NOT_AN_ADMIN", "PEER_UNKNOWN", "REMOVED_BY_ANOTHER", "ADMISSION_UNKNOWN", "ADMIN_FULL"],
   },
   "POST /v1/members/nodes": {
     summary: "Admit a new key as a node of a Kubernetes cluster, or make this admin a node",

@@ -33,7 +33,7 @@ export const refusalMeanings = {
   "invitation-expired": "the new host's invitation has expired; create a new one with `weave invite`",
   /** An admin was asked to admit the host, or one of the two hosts is still receiving the membership records. */
   "admission-pending": "the new host is waiting for an admin to admit it",
-  ejected: "an admin removed this host from the mesh",
+  removed: "an admin removed this host from the mesh",
   /** The peer has as many connections as it may have. */
   "connection-limit": "the rejecting host has reached its --conn-limit",
   /**

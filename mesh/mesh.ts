@@ -520,7 +520,7 @@ export class Mesh implements Machine<MeshInput, MeshOutput, MeshStatus> {
     if (!isUneventful(end)) this.#count(`ended ${end.code}`);
     // A refusal may carry signed records. A host that returns with a token that is no longer valid learns only from
     // these records that it has left the mesh.
-    const mayHaveProof = ["ejected", "not-a-member", "invitation-invalid", "invitation-expired"].includes(end.code);
+    const mayHaveProof = ["removed", "not-a-member", "invitation-invalid", "invitation-expired"].includes(end.code);
     const mayHaveChallenge = end.code === "admission-pending";
     if ((mayHaveProof || mayHaveChallenge) && end.byRemote) this.#credentialsShown(connection, end.record);
     // An unanswered connection over datagrams is not reported. The peer's router may be restarting, and the failing

@@ -12,7 +12,7 @@ export const hasHistory = git("rev-parse", "--is-shallow-repository") === "false
  * It includes the stable core of the command line.
  * It stores the keys that an admin has confirmed as `trusted/KEY/NAME`.
  * Its mesh files have `version: 1`.
- * It shows the state of a removed host as `removed`.
+ * It uses `removed` both as the state of a removed host and as the close code that rejects it.
  * Its ring records of members have the key `transfer/...`, and its survey messages are called queries.
  * Its nftables chains for allowlists are called `evaluate` and `blocked`.
  */

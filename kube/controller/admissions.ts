@@ -259,7 +259,7 @@ export class Admissions {
         await (secret.invitation === undefined
           ? router.call("POST /v1/members/eject", { peer: key, releaseSeconds: 0 })
           : router.call("POST /v1/members/vouch", { token: secret.text, key, name, ejects: true }));
-        this.#options.report(event("info", "ejecting", { node: name, key }));
+        this.#options.report(event("info", "removing-node", { node: name, key }));
         if (mayRun(host)) this.#departures.brake(now());
       }
     }

@@ -210,7 +210,7 @@ describe("the connection maker", () => {
       return maker.wakeAt() - now;
     };
     for (let i = 0; i < 20; i++) delayAfter(refused);
-    const delays = Array.from({ length: 12 }, () => delayAfter({ code: "ejected", message: "", byRemote: true }));
+    const delays = Array.from({ length: 12 }, () => delayAfter({ code: "removed", message: "", byRemote: true }));
     expect(delays[0]).toBeLessThan(3_000);
     expect(delays.at(-1)).toBeGreaterThanOrEqual(30_000);
   });

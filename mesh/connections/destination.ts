@@ -100,7 +100,7 @@ const userActionCodes: ReadonlySet<string> = new Set([
   "not-a-member",
   "invitation-invalid",
   "invitation-expired",
-  "ejected",
+  "removed",
   "tunnel-refused",
 ]);
 

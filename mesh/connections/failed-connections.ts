@@ -61,7 +61,7 @@ export class FailedConnections {
     const { outbound, remoteEndpoint, address, remote, hello } = connection;
     if (isNeighbour && transient.has(end.code)) return undefined;
     // Our refusal of an ejected host is not reported: that host may dial for ever, and the user has removed it already.
-    if (end.code === "ejected" && !end.byRemote) return undefined;
+    if (end.code === "removed" && !end.byRemote) return undefined;
     if (remote && end.byRemote) {
       // A refusal of our invitation counts only on an outbound connection. A member that dials us may not know the
       // invitation, because it is cut off from the admin, for example after the loss of the host that had our address.

@@ -61,7 +61,7 @@ function controlsIn(outputs: readonly MeshOutput[]): readonly Control[] {
 const targets = ["10.0.0.1"];
 
 describe("a listener", () => {
-  it.each(["not-a-member", "invitation-expired", "ejected", "admission-pending"] as const)(
+  it.each(["not-a-member", "invitation-expired", "removed", "admission-pending"] as const)(
     "sends a host that is %s only its proof and the reason",
     (code) => {
       const world = new ToyWorld(1);
@@ -122,12 +122,12 @@ describe("a dialer", () => {
     launch(world, 1, undefined);
     const [unknowing, knowing] = [
       launch(world, 2, "not-a-member", { targets }),
-      launch(world, 3, "ejected", { targets, byKey: "ejected" }),
+      launch(world, 3, "removed", { targets, byKey: "removed" }),
     ];
     for (const one of [unknowing, knowing]) one.found(1);
     world.run(300);
     expect(unknowing.sent()).toMatchObject([{ kind: "proof" }, { kind: "hello" }, { code: "not-a-member" }]);
-    expect(knowing.sent()).toMatchObject([{ kind: "proof" }, { code: "ejected", record: proofOfRefusal }]);
+    expect(knowing.sent()).toMatchObject([{ kind: "proof" }, { code: "removed", record: proofOfRefusal }]);
   });
 
   /** The reason that the dialer shows after a listener sent these messages. */
@@ -168,10 +168,10 @@ describe("a dialer", () => {
   });
 
   it("believes no other host that the address leads back to itself, and no stranger that it is ejected", () => {
-    for (const code of ["self", "ejected", "connection-limit"])
+    for (const code of ["self", "removed", "connection-limit"])
       expect(reasonAfter(() => [close(code)])).toBe("malformed");
     expect(reasonAfter((proofOf) => [proofOf("listener"), close("self")])).toBe("malformed");
-    expect(reasonAfter((proofOf) => [proofOf("listener"), close("ejected")])).toBe("ejected");
+    expect(reasonAfter((proofOf) => [proofOf("listener"), close("removed")])).toBe("removed");
   });
 });
 

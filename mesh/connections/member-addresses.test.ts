@@ -12,7 +12,7 @@ const trustsIn = (outputs: readonly MeshOutput[]) =>
   outputs.flatMap((output) => (output.kind === "trust" ? [output.trust] : []));
 
 /** A listener at 10.0.0.1, which a host at 10.0.0.2 has dialled. */
-function pair(refusal?: "ejected") {
+function pair(refusal?: "removed") {
   const world = new ToyWorld(1);
   const ejected = new Set<PeerKey>();
   const outputs: MeshOutput[] = [];
@@ -37,7 +37,7 @@ function pair(refusal?: "ejected") {
 
 test("the limits of a handshake end only for a member", () => {
   expect(pair().trusts).toEqual(["stranger", "authenticated"]);
-  expect(new Set(pair("ejected").trusts)).toEqual(new Set(["stranger"]));
+  expect(new Set(pair("removed").trusts)).toEqual(new Set(["stranger"]));
 });
 
 test("a member's address is preferred until the member is ejected", () => {

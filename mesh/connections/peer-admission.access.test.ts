@@ -71,8 +71,8 @@ testVariants("a member of our mesh becomes a neighbour", verdictOn, peer, "conne
 testVariants(
   "a peer that is not a member learns why",
   verdictOn,
-  { ...peer, isMember: false, refusal: "ejected" },
-  "ejected",
+  { ...peer, isMember: false, refusal: "removed" },
+  "removed",
   [
     ["isMember", true, "connects"],
     ["meshId", "other", "other-mesh"],

@@ -100,7 +100,7 @@ export class PeerAdmission {
 
   refusalOfEjected(peer: PeerKey): AdmissionRefusal | undefined {
     const refusal = peer === this.#options.identity.key ? undefined : this.refusalOfMembers(peer);
-    return refusal?.code === "ejected" ? refusal : undefined;
+    return refusal?.code === "removed" ? refusal : undefined;
   }
 
   whyRefuse(remote: RemoteIdentity, hello: Hello): AdmissionRefusal | undefined {

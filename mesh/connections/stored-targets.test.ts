@@ -17,7 +17,7 @@ function afterEjection(targets = ["10.0.0.1", "10.0.9.1:6783"]) {
   const members: MeshMembers = {
     ...allMembers,
     mayConnect: (peer) => !ejected.has(peer),
-    whyRefuse: (peer) => (ejected.has(peer) ? "ejected" : undefined),
+    whyRefuse: (peer) => (ejected.has(peer) ? "removed" : undefined),
   };
   const dialled = new Set<string>();
   const durable = new Map<string, Uint8Array>();

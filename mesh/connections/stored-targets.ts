@@ -145,7 +145,7 @@ export class StoredTargets {
    */
   reconcile(now: Millis): void {
     for (const [target, host] of this.#hosts) {
-      if (this.#deps.members.whyRefuse(host, none) === "ejected") {
+      if (this.#deps.members.whyRefuse(host, none) === "removed") {
         this.#maker.forget(target);
         this.#ejected.add(target);
       } else if (this.#ejected.delete(target)) this.#maker.addTarget(now, target);

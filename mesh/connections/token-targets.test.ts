@@ -56,7 +56,7 @@ it("all are dialled again when the host is lost, each as a learned address", () 
 
 it("they stay at rest when a new server has replaced the ejected one", () => {
   const ejected = new Set<PeerKey>();
-  const members: MeshMembers = { ...allMembers, whyRefuse: (host) => (ejected.has(host) ? "ejected" : undefined) };
+  const members: MeshMembers = { ...allMembers, whyRefuse: (host) => (ejected.has(host) ? "removed" : undefined) };
   const { world, server, host, dialsWithin, restart, rows } = joined([dead, working], members);
   world.run(60_000);
   world.kill(server);

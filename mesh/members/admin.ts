@@ -389,7 +389,7 @@ export class Admin {
     if (!ejection || this.#membership.isMember(host.peer)) return changeDone;
     const admin = this.#membership.nameOf(ejection.author);
     return changeRefused(
-      "EJECTED_BY_ANOTHER",
+      "REMOVED_BY_ANOTHER",
       `admin ${admin} also removed ${host.name}; run the command on that admin too`,
     );
   }

@@ -29,9 +29,9 @@ export class MemberEvents {
       if (state === before || at + recentSeconds < seconds) return [];
       const byPhrase = { peer, name, by: "recovery phrase" };
       if (state === "admin") return event("warn", "admin-appointed", byPhrase);
-      const events = before === "admin" ? [event("warn", "admin-dismissed", byPhrase)] : [];
+      const events = before === "admin" ? [event("warn", "admin-demoted", byPhrase)] : [];
       const facts = { peer, name, by: membership.nameOf(proof.at(-1)?.author ?? peer) };
-      if (state === "removed") events.push(event("warn", "host-ejected", facts));
+      if (state === "removed") events.push(event("warn", "host-removed", facts));
       else if (membership.hasLeft(peer)) events.push(event("info", "host-left", facts));
       else if (state === "member" && before !== "admin") events.push(event("info", "host-admitted", facts));
       return events;

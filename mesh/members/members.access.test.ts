@@ -227,7 +227,7 @@ testVariants(
     ["signer", "former", "not-a-member"],
     ["mesh", "other", "admission-pending"],
     ["state", "member", undefined],
-    ["state", "ejected", "ejected"],
+    ["state", "ejected", "removed"],
     ["state", "orphan", undefined],
     ["behind", [record], undefined],
   ],

@@ -93,7 +93,7 @@ test("an ejected host is refused by all that know of it, with the records that s
   }
   expect(admin.request({ kind: "eject", peer: first.key, name: "h2", releaseSeconds: 0 })).toBe("done");
   second.exchange(admin);
-  expect(second.members.whyRefuse(first.key, first.members.credentials())).toBe("ejected");
+  expect(second.members.whyRefuse(first.key, first.members.credentials())).toBe("removed");
   const credentials = second.members.refusalProof(first.key);
   first.take(first.members.step(0, { kind: "credentials", peer: second.key, name: "h3", credentials }));
   expect(first.members.isMember(first.key)).toBe(false);
@@ -213,8 +213,8 @@ test("every host reports each change once", () => {
   member.exchange(second);
   member.wait();
   expect(member.sent.filter(({ kind }) => kind === "event")).toMatchObject([
-    { name: "admin-dismissed", facts: { name: "h1" } },
-    { name: "host-ejected", facts: { name: "h1", by: "h2" } },
+    { name: "admin-demoted", facts: { name: "h1" } },
+    { name: "host-removed", facts: { name: "h1", by: "h2" } },
   ]);
 });
 
@@ -245,7 +245,7 @@ test("a host accepts a new recovery key from a host that the thief of the old on
   thief.request(ejection(third));
   second.exchange(thief);
   third.request({ kind: "replace-key", recoveryKey: newKey });
-  expect(second.meet(third)[0]).toBe("ejected");
+  expect(second.meet(third)[0]).toBe("removed");
   second.request({ kind: "accept-key", recoveryKey: newKey.key });
   second.meet(third);
   expect(second.meet(third)).toEqual([undefined, undefined]);
@@ -296,7 +296,7 @@ test("a host with the password becomes an admin to eject another one, which stay
   second.launch({ password });
   expect(second.request(ejection(first))).toBe("NOT_AN_ADMIN");
   expect(second.states()).toEqual(["h1 admin", "h2 removed"]);
-  expect(first.meet(second)[0]).toBe("ejected");
+  expect(first.meet(second)[0]).toBe("removed");
 });
 
 test("hosts with a password and one name get different names, and the first host keeps its name", () => {

@@ -713,7 +713,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     const isMember = membership.isMember(this.#self);
     if (isMember) this.#finishJoining();
     this.#absences.update(this.#now, membership, this.#self, this.#present, this.#deps.isWaitingAdmin);
-    const end = membership.hasLeft(this.#self) ? event("info", "left") : event("error", "ejected");
+    const end = membership.hasLeft(this.#self) ? event("info", "left") : event("error", "removed");
     if (isMember !== this.#wasMember) this.#outputs.push(isMember ? event("info", "admitted") : end);
     this.#wasMember = isMember;
   }

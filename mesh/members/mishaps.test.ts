@@ -50,9 +50,9 @@ test("one admin's ejection wins over another's later admission, and outlasts the
   const [first, second, member] = withTwoAdmins();
   first.request(ejection(member));
   second.exchange(first);
-  expect(second.request({ kind: "admit", peer: member.key, name: "h3" })).toBe("EJECTED_BY_ANOTHER");
+  expect(second.request({ kind: "admit", peer: member.key, name: "h3" })).toBe("REMOVED_BY_ANOTHER");
   second.request({ kind: "recover", recoveryKey, dismiss: [first.key] });
-  expect(second.meet(member)[0]).toBe("ejected");
+  expect(second.meet(member)[0]).toBe("removed");
 });
 
 test("a token for one host stays used when its issuer's disk is restored", () => {

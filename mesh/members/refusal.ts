@@ -22,7 +22,7 @@ export function whyRefuse(
 ): RefusalCode | undefined {
   const { membership } = mesh;
   if (membership.isMember(peer)) return membership.shortIds.isDisplaced(peer) ? "duplicate-id" : undefined;
-  if (membership.standingOf(peer).state === "removed") return "ejected";
+  if (membership.standingOf(peer).state === "removed") return "removed";
   // This host does not know the mesh's members yet, or the peer's credentials are still on their way into our records.
   // The peer dials again soon.
   if (membership.standingOf(self).state === "unknown") return "admission-pending";

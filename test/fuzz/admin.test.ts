@@ -237,7 +237,7 @@ describe("an ejected host", () => {
     const known = () => ({ peers: victim.peers, values: victim.router.status().values.records });
     expect(known()).toEqual({ peers: 2, values: 1 });
     victim.eject(other);
-    expect(ejected.member.ended).toMatch(/^ejected/);
+    expect(ejected.member.ended).toMatch(/^removed/);
     victim.restart();
     expect(known()).toEqual({ peers: 1, values: 0 });
     const { member, send } = connectWith(victim, [other]);
@@ -256,7 +256,7 @@ describe("an ejected host", () => {
     expect(credentials.length).toBeGreaterThan(0.9 * credentialsBytesMax);
     victim.signatureChecks = victim.writes = 0;
     const ends = Array.from({ length: 40 }, () => victim.connect(hostile, credentials).member.ended);
-    expect(ends.filter((end) => end?.startsWith("ejected"))).toHaveLength(32);
+    expect(ends.filter((end) => end?.startsWith("removed"))).toHaveLength(32);
     expect(victim.signatureChecks).toBeLessThanOrEqual(32 * 14);
     expect(victim.writes).toBe(0);
   });
@@ -285,7 +285,7 @@ describe("a dismissed admin", () => {
       records: encodeRecords([statementBy(stolen, statementAbout(invented))]),
       invitation: undefined,
     });
-    expect(victim.connect(stolen, credentials).member.ended).toMatch(/^ejected/);
+    expect(victim.connect(stolen, credentials).member.ended).toMatch(/^removed/);
     expect(victim.connect(invented, credentials).member.ended).toMatch(/^not-a-member/);
     expect(victim.writes).toBe(0);
   });

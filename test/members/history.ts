@@ -101,7 +101,7 @@ export class History {
   recover(on: SimHost, dismiss: readonly SimHost[]): void {
     const { world } = this;
     const members = world.hosts.filter(({ key }) => on.members.isMember(key));
-    const outcasts = world.hosts.filter(({ key }) => on.members.whyRefuse(key, none) === "ejected");
+    const outcasts = world.hosts.filter(({ key }) => on.members.whyRefuse(key, none) === "removed");
     if (dismiss.length > 0 && on.members.isMember(this.attacker.accomplice)) this.isAccompliceKept = true;
     const body = { kind: "recover", recoveryKey: this.recoveryKey, dismiss: dismiss.map(({ key }) => key) } as const;
     const reply = on.request(world.nowMs, body);

@@ -60,7 +60,7 @@ function* ejectionsHold(world: SimWorld): Generator<string> {
     for (const one of stored) {
       if (one.kind !== "host" || !one.ejected || !admins.has(one.author) || admins.has(one.peer)) continue;
       const ejected = world.hostOf(one.peer);
-      if (ejected && host.members.whyRefuse(one.peer, ejected.members.credentials()) !== "ejected")
+      if (ejected && host.members.whyRefuse(one.peer, ejected.members.credentials()) !== "removed")
         yield `${host.name} knows that ${ejected.name} is ejected, and does not refuse it`;
     }
   }
@@ -173,7 +173,7 @@ function* promisesHold(history: History): Generator<string> {
     if (counts(admin) && evaluate.members.isMember(host.key) && !evaluate.members.isAdmin(host.key))
       yield `${host.name} is a member, although ${admin.name} ejected it`;
   for (const host of world.hosts)
-    if (!isAccused(history, host) && evaluate.members.whyRefuse(host.key, new Uint8Array(0)) === "ejected")
+    if (!isAccused(history, host) && evaluate.members.whyRefuse(host.key, new Uint8Array(0)) === "removed")
       yield `${host.name} is ejected, although no admin and no cluster wanted that`;
   for (const [admin, members] of vouched)
     for (const host of members.difference(history.departed))

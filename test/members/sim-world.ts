@@ -141,7 +141,7 @@ export class SimWorld {
   #introduce(dialer: SimHost, listener: SimHost): RefusalCode | undefined {
     const none = new Uint8Array(0);
     if (listener.members.whyRefuse(dialer.key, none) !== undefined) {
-      if (dialer.members.whyRefuse(listener.key, none) === "ejected") return this.#evaluate(dialer, listener, none);
+      if (dialer.members.whyRefuse(listener.key, none) === "removed") return this.#evaluate(dialer, listener, none);
       const refusal = this.#evaluate(listener, dialer, dialer.members.credentials());
       if (refusal) return refusal;
     }

@@ -174,7 +174,7 @@ export const mutants: readonly Mutant[] = [
     violation: "is ejected, and is connected",
     file: "mesh/connections/peer-admission.ts",
     find: "if (members.mayConnect(peer)) return undefined;",
-    replace: 'if (members.mayConnect(peer) || members.whyRefuse(peer, credentials) === "ejected") return undefined;',
+    replace: 'if (members.mayConnect(peer) || members.whyRefuse(peer, credentials) === "removed") return undefined;',
   },
   {
     name: "a restarted router keeps the sessions of ejected hosts",

@@ -253,7 +253,7 @@ it("a host whose ejection is taken back gets its paths again", async () => {
     { at: 6_000, work: { kind: "eject", host: 2, releaseSeconds: 86_400 } },
     { at: 9_000, work: { kind: "undo-eject", host: 2 } },
   ]);
-  expect(outcome).toMatchObject({ violations: [], eventsByName: { ejected: 1 } });
+  expect(outcome).toMatchObject({ violations: [], eventsByName: { removed: 1 } });
 });
 
 it("a member sends malformed messages before any host has shared a value", async () => {

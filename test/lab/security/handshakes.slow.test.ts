@@ -58,7 +58,7 @@ async function countersOfVictim(): Promise<Readonly<Record<string, number>>> {
 
 test.each([
   ["a stranger sends costly handshakes", () => "00".repeat(32), "processor", ["ended wrong-password"]],
-  ["an ejected host sends costly handshakes", meshSecret, "processor", ["ended malformed", "ended ejected"]],
+  ["an ejected host sends costly handshakes", meshSecret, "processor", ["ended malformed", "ended removed"]],
   ["an ejected host holds all slots", meshSecret, "slots", ["admission half-open-limit"]],
 ] as const)("while %s, every DNS query is answered, and a member reconnects", async (_, secretOf, aim, outcomes) => {
   const { seed } = JSON.parse(await readFile(`${stateOf("h3")}/identity.json`, "utf8"));

@@ -223,7 +223,7 @@ function fieldRules(known: Knowledge, messages: Messages): Readonly<Record<strin
     "gossip.Envelope.unicast": encoded("gossip.Unicast"),
     "members.Credentials.records": () => messages.memberRecords(),
     "mesh.Control.gossip": encoded("gossip.Envelope"),
-    "mesh.Close.code": oneOf(["ejected", "cloned-identity", "not-a-member", "connection-limit", "stopping"]),
+    "mesh.Close.code": oneOf(["removed", "cloned-identity", "not-a-member", "connection-limit", "stopping"]),
     "mesh.Close.record": () => (chance(random, 0.5) ? messages.peerRecord() : messages.encode("members.Credentials")),
     "mesh.PeerRecord.links": links,
     "mesh.PeerRecord.port": oneOf([routerPort, 22]),
