@@ -39,7 +39,7 @@ export const AllowlistView = v.object({
 
 export type AllowlistEdit = Json<typeof AllowlistEdit>;
 const AllowlistEdit = v.object({
-  container: v.optional(about(word, "The name or id of a container. Specify either this field or `network`.")),
+  container: v.optional(about(word, "The name or ID of a container. Specify either this field or `network`.")),
   network: v.optional(about(word, "The name of a network that has an allowlist on this host.")),
   add: v.optional(requestListOf(word), []),
   remove: v.optional(requestListOf(word), []),

@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { listOf } from "../base/json/schema.ts";
 import { about, ChangeView, changed, ipv4, type Json, subnet, withChanged, word } from "./schema.ts";
 
-const network = about(word, "An IPv4 network such as `192.168.5.0/24`, or `default`.");
+const network = about(word, "An IPv4 subnet such as `192.168.5.0/24`, or `default`.");
 
 /**
  * The default Service ranges of kubeadm and k3s. A Kubernetes cluster can offer its Services to the mesh's other hosts.
@@ -31,18 +31,15 @@ const RouteRequest = v.object({ network });
 const AnnounceRequest = v.object({
   network,
   twoWay: v.optional(
-    about(v.boolean(), "Do not masquerade, and let the network's machines connect to containers."),
+    about(v.boolean(), "Do not masquerade, and let the subnet's machines connect to containers."),
     false,
   ),
 });
 const ApprovalRequest = v.object({
   network,
-  host: about(word, "The name, id or key of the host to approve."),
+  host: about(word, "The name, ID or key of the host to approve."),
   use: v.optional(
-    about(
-      v.boolean(),
-      "The approval lets a confined host use the routes to the network, but not act as their gateway.",
-    ),
+    about(v.boolean(), "The approval lets a confined host use the routes to the subnet, but not act as their gateway."),
     false,
   ),
 });
@@ -51,14 +48,14 @@ export const routeNamesMax = 256;
 export type AnnouncedRouteName = Json<typeof AnnouncedRouteName>;
 const AnnouncedRouteName = v.object({
   name: about(word, "A name such as `printer`. A request may append the mesh's domain; a response never includes it."),
-  address: about(word, "An IPv4 address in the route's network."),
+  address: about(word, "An IPv4 address in the route's subnet."),
 });
 const ApproveRequest = v.object({
   ...ApprovalRequest.entries,
   names: v.optional(
     about(
       listOf(AnnouncedRouteName, routeNamesMax),
-      "DNS names of machines in the network. They replace the approval's current names, which are kept if the field is absent. Cannot be combined with `use`.",
+      "DNS names of machines in the subnet. They replace the approval's current names, which are kept if the field is absent. Cannot be combined with `use`.",
     ),
   ),
 });
@@ -78,7 +75,7 @@ export const RouteView = v.object({
   names,
   conflict: about(
     v.nullable(v.string()),
-    "A network on this host that overlaps the route. If there is one, only containers with `--route` use the route, unless the route leads to Services.",
+    "A subnet on this host that overlaps the route. If there is one, only containers with `--route` use the route, unless the route leads to Services.",
   ),
   unaccepted: about(
     v.nullable(v.picklist(["public", "name-server", "limit"])),
@@ -96,23 +93,23 @@ export const RoutesView = v.object({
   routes: v.array(RouteView),
   approvals: about(
     v.array(v.object({ network, host, names })),
-    "The hosts that may act as gateways, including for networks that they do not announce.",
+    "The hosts that may act as gateways, including for subnets that they do not announce.",
   ),
-  uses: about(v.array(v.object({ network, host })), "The networks whose routes confined hosts are approved to use."),
+  uses: about(v.array(v.object({ network, host })), "The subnets whose routes confined hosts are approved to use."),
   accepted: about(
     v.array(v.string()),
-    "The networks whose routes this host's programs may use, as set by `PUT /v1/routes/accepted`.",
+    "The subnets whose routes this host's programs may use, as set by `PUT /v1/routes/accepted`.",
   ),
   exported: about(
     v.array(v.string()),
-    "The mesh addresses that two-way networks reach through this host, for use with BGP. This is the mesh's range or, in a routed mesh, the host's blocks.",
+    "The mesh addresses that subnets with two-way routes reach through this host, for use with BGP. This is the mesh's range or, in a routed mesh, the host's blocks.",
   ),
 });
 
 /** The API's operations for announced routes. `routes.ts` includes them in its table. */
 export const announcedRouteOperations = {
   "GET /v1/routes": {
-    summary: "List the routes that hosts announce to networks outside the mesh",
+    summary: "List the routes that hosts announce to subnets outside the mesh",
     answer: RoutesView,
   },
   "PUT /v1/routes": {
@@ -136,19 +133,19 @@ export const announcedRouteOperations = {
     errors: ["ROUTE_INVALID", "ROUTE_REFUSED"],
   },
   "PUT /v1/routes/accepted": {
-    summary: "Let this host's own programs use the routes within a network",
+    summary: "Let this host's own programs use the routes within a subnet",
     request: RouteRequest,
     answer: ChangeView,
     errors: ["ROUTE_INVALID"],
   },
   "DELETE /v1/routes/accepted": {
-    summary: "Decline previously accepted routes to a network",
+    summary: "Decline previously accepted routes to a subnet",
     request: RouteRequest,
     answer: ChangeView,
     errors: ["ROUTE_INVALID", "ROUTE_UNKNOWN", "EXPOSE_REFUSED"],
   },
   "PUT /v1/routes/approvals": {
-    summary: "Allow a host to act as the gateway to a network, or to use its route",
+    summary: "Allow a host to act as the gateway to a subnet, or to use its route",
     request: ApproveRequest,
     answer: v.object({
       changed,

@@ -14,7 +14,7 @@ import { about, ChangeView, done, withChanged, word } from "./schema.ts";
 export const intrudersMax = 32;
 
 const cluster = about(word, "The cluster's name in the mesh.");
-const host = about(word, "A host name, id or key.");
+const host = about(word, "A host name, ID or key.");
 
 export const clusterRoutes = {
   "PUT /v1/cluster/role": {

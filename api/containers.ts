@@ -18,7 +18,7 @@ export type AttachRequest = Json<typeof AttachRequest>;
 export const AttachRequest = v.object({
   container: about(
     word,
-    "The path or name of a network namespace, a process id, or an id or name in podman, Docker or containerd.",
+    "The path or name of a network namespace, a process ID, or an ID or name in podman, Docker or containerd.",
   ),
   addresses: v.optional(addresses, []),
   network,
@@ -84,7 +84,7 @@ export type AttachedView = Json<typeof AttachedView>;
 export const AttachedView = v.object({ ...ContainerView.entries, warnings: v.array(v.string()) });
 
 export const DetachRequest = v.object({
-  container: about(word, "The container, as in `POST /v1/containers`, or a prefix of its recorded id."),
+  container: about(word, "The container, as in `POST /v1/containers`, or a prefix of its recorded ID."),
   interface: v.optional(about(word, "Only this interface.")),
   network: v.optional(about(word, "Only the interfaces on this network.")),
 });
@@ -108,7 +108,7 @@ export const ExposeRequest = v.object({
   from: v.optional(
     about(
       requestListOf(word),
-      "Interfaces (`eth1`) and networks (`192.168.5.0/24`) whose machines may connect to containers through this host. On the default network, machines behind a listed interface also use this host's routes. If absent, the list does not change.",
+      "Interfaces (`eth1`) and subnets (`192.168.5.0/24`) whose machines may connect to containers through this host. On the default network, machines behind a listed interface also use this host's routes. If absent, the list does not change.",
     ),
   ),
 });
@@ -148,7 +148,7 @@ const openNamespace = {
   namespaceIdentity: v.optional(
     about(
       v.string(),
-      "The namespace's device and inode numbers. The router checks them, because the process id in the path may refer to a different process in its PID namespace.",
+      "The namespace's device and inode numbers. The router checks them, because the process ID in the path may refer to a different process in its PID namespace.",
     ),
   ),
 };

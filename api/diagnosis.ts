@@ -5,7 +5,7 @@ import { PathView } from "./status.ts";
 
 const host = { id: v.string(), name: v.string() };
 
-export const TraceRequest = v.object({ to: about(word, "A host name, id or key prefix.") });
+export const TraceRequest = v.object({ to: about(word, "A host name, ID or key prefix.") });
 
 export type TraceView = Json<typeof TraceView>;
 export const TraceView = v.object({
@@ -26,7 +26,7 @@ export const TraceView = v.object({
 });
 
 export const ExplainRequest = v.object({
-  about: about(word, "A mesh address, or a host name, id or key prefix."),
+  about: about(word, "A mesh address, or a host name, ID or key prefix."),
 });
 
 export type ClaimView = Json<typeof ClaimView>;

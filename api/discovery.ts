@@ -48,7 +48,7 @@ const DiscoveredContainerView = v.object({
 });
 
 const network = about(word, "The network's name.");
-const HostRequest = v.object({ network, host: about(word, "The host's name, id or key.") });
+const HostRequest = v.object({ network, host: about(word, "The host's name, ID or key.") });
 const warnings = v.array(v.string());
 
 export const discoveryRoutes = {

@@ -28,7 +28,7 @@ export function findHost<Host extends Candidate>(
   const matches = [exact, called.filter(isPreferred)].find((found) => found.length > 0) ?? called;
   if (matches.length <= 1) return matches[0];
   const list = matches.map(({ id, reachable }) => `${id} is ${reachable ? "running" : "down"}`).join(", ");
-  throw apiError("PEER_AMBIGUOUS", `multiple hosts are named ${typed}: ${list}. Use the id instead of the name`, {
+  throw apiError("PEER_AMBIGUOUS", `multiple hosts are named ${typed}: ${list}. Use the ID instead of the name`, {
     peer: typed,
     matches: matches.map(({ id }) => id).join(", "),
   });

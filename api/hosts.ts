@@ -27,7 +27,7 @@ export const HostView = v.object({
   version: about(v.nullable(v.string()), "The version of the host's router. Null if the host has not responded."),
   containers: integer,
   dependents: about(
-    v.object({ count: integer, pairs: about(v.array(v.array(v.string())), "The host ids of the first 16 pairs.") }),
+    v.object({ count: integer, pairs: about(v.array(v.array(v.string())), "The host IDs of the first 16 pairs.") }),
     "The pairs of other hosts that could no longer reach each other if this host failed. They are reported for at most 8 hosts.",
   ),
 });

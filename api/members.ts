@@ -8,7 +8,7 @@ import { about, integer, type Json, requestListOf, word } from "./schema.ts";
 
 const time = about(integer, "Unix time in seconds.");
 const expiry = about(integer, `Unix time in seconds, or ${neverExpires} for never.`);
-const peer = about(word, "A host name, id or key.");
+const peer = about(word, "A host name, ID or key.");
 
 const networks = () =>
   v.nullable(
@@ -41,7 +41,7 @@ const MemberView = v.object({
   by: about(v.nullable(v.string()), "The admin that admitted or removed the host."),
   at: time,
   reachable: v.boolean(),
-  invitation: about(v.nullable(v.string()), "The id of the invitation with which the host joined."),
+  invitation: about(v.nullable(v.string()), "The ID of the invitation with which the host joined."),
   ...terms,
   limit: about(
     networks(),

@@ -159,7 +159,7 @@ export const FlowEndView = v.object({
     "The address of this end of the flow; the latest one, if it had several. Null for external clients of a published port, and for the name in a query.",
   ),
   name: about(v.nullable(v.string()), "The name of the container or host when the flow began, or the DNS name."),
-  host: about(v.nullable(v.string()), "The id of the host, or of the container's host."),
+  host: about(v.nullable(v.string()), "The ID of the host, or of the container's host."),
   ended: v.optional(about(v.boolean(), "Whether the container has lost the address since the flow began.")),
   services: v.optional(
     about(
@@ -264,7 +264,7 @@ const RecordedFlowView = v.omit(FlowView, ["bytesOut", "bytesIn", "packetsOut", 
 
 export type FlowRecordView = Json<typeof FlowRecordView>;
 export const FlowRecordView = v.object({
-  id: about(v.string(), "The id of the host that recorded the flows."),
+  id: about(v.string(), "The ID of the host that recorded the flows."),
   name: v.string(),
   state: about(
     v.picklist(["answered", "silent", "off", "refused"]),
@@ -272,7 +272,7 @@ export const FlowRecordView = v.object({
   ),
   watchedMs: about(
     integer,
-    "The period that the record covers, at most a week. Periods in which the router was not counting flows are excluded.",
+    "The period that the history covers, at most a week. Periods in which the router was not counting flows are excluded.",
   ),
   incomplete: about(texts, "Why connections may be missing, one sentence per reason. Empty if none is missing."),
   flows: about(
@@ -299,7 +299,10 @@ export const ProbesRequest = v.object({
 
 export const FlowRecordsRequest = v.object({
   ...FlowsRequest.entries,
-  hosts: about(v.optional(v.picklist(["self", "all"], "self or all")), "Whose flow records to list; default: self."),
+  hosts: about(
+    v.optional(v.picklist(["self", "all"], "self or all")),
+    "Whose connection history to list; default: self.",
+  ),
 });
 
 export type FlowRecordsView = Json<typeof FlowRecordsView>;

@@ -14,7 +14,7 @@ export const MulticastView = v.object({
         hosts: about(v.array(Host), "The hosts that have listeners, including this host."),
         local: about(
           v.array(v.string()),
-          "The listeners on this host: ids of containers, names of other ports, or the bridge's name for the host itself.",
+          "The listeners on this host: IDs of containers, names of other ports, or the bridge's name for the host itself.",
         ),
         sentBytesPerSecond: about(integer, "Bytes sent to other hosts in the last second. Each frame counts once."),
         receivedBytesPerSecond: about(integer, "Bytes received from other hosts in the last second."),

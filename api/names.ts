@@ -24,7 +24,7 @@ export const RegisteredName = v.object({
   ),
   owner: about(
     v.string(),
-    "A container's id, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or `weave:extern` for anything else.",
+    "A container's ID, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or `weave:extern` for anything else.",
   ),
 });
 
@@ -84,5 +84,5 @@ export const RemoveNamesRequest = v.object({
 
 export const NameApprovalRequest = v.object({
   name: about(word, "`printer`, `*.apps` or `printer.weave.internal`."),
-  host: about(word, "The name or id of the host that may publish the name."),
+  host: about(word, "The name or ID of the host that may publish the name."),
 });

@@ -422,7 +422,7 @@ paths:
                         reachable: {type: boolean}
                         invitation:
                           anyOf: [{type: string}, {type: "null"}]
-                          description: The id of the invitation with which the host joined.
+                          description: The ID of the invitation with which the host joined.
                         networks:
                           anyOf:
                             - type: array
@@ -645,7 +645,7 @@ paths:
           application/json:
             schema:
               type: object
-              properties: {peer: {type: string, minLength: 1, maxLength: 4096, description: "A host name, id or key."}}
+              properties: {peer: {type: string, minLength: 1, maxLength: 4096, description: "A host name, ID or key."}}
               required: [peer]
       responses:
         "200":
@@ -722,7 +722,7 @@ paths:
             schema:
               type: object
               properties:
-                peer: {type: string, minLength: 1, maxLength: 4096, description: "A host name, id or key."}
+                peer: {type: string, minLength: 1, maxLength: 4096, description: "A host name, ID or key."}
                 name: {type: string, minLength: 1, maxLength: 4096, description: "1 to 63 letters, digits, - _ ."}
               required: [peer, name]
       responses:
@@ -770,7 +770,7 @@ paths:
             schema:
               type: object
               properties:
-                peer: {type: string, minLength: 1, maxLength: 4096, description: "A host name, id or key."}
+                peer: {type: string, minLength: 1, maxLength: 4096, description: "A host name, ID or key."}
                 networks:
                   anyOf:
                     - {type: array, items: {type: string, minLength: 1, maxLength: 4096}, maxItems: 1000}
@@ -833,7 +833,7 @@ paths:
             schema:
               type: object
               properties:
-                peer: {type: string, minLength: 1, maxLength: 4096, description: "A host name, id or key."}
+                peer: {type: string, minLength: 1, maxLength: 4096, description: "A host name, ID or key."}
                 releaseSeconds:
                   type: integer
                   minimum: 0
@@ -876,7 +876,7 @@ paths:
                     on a host that has the mesh password.
                 dismiss:
                   type: array
-                  items: {type: string, minLength: 1, maxLength: 4096, description: "A host name, id or key."}
+                  items: {type: string, minLength: 1, maxLength: 4096, description: "A host name, ID or key."}
                   maxItems: 1000
                   description: Admins to demote. Their admissions, removals and policies remain in effect.
                   default: []
@@ -982,7 +982,7 @@ paths:
         - name: to
           in: query
           required: true
-          description: A host name, id or key prefix.
+          description: A host name, ID or key prefix.
           schema: {type: string, minLength: 1, maxLength: 4096}
       responses:
         "200":
@@ -1053,7 +1053,7 @@ paths:
                         pairs:
                           type: array
                           items: {type: array, items: {type: string}}
-                          description: The host ids of the first 16 pairs.
+                          description: The host IDs of the first 16 pairs.
                       required: [count, pairs]
                       description: The pairs of other hosts that could no longer reach each other if this host failed. They are reported for
                         at most 8 hosts.
@@ -1193,7 +1193,7 @@ paths:
         - name: hosts
           in: query
           required: false
-          description: "Whose flow records to list; default: self."
+          description: "Whose connection history to list; default: self."
           schema: {enum: [self, all], type: string}
       responses:
         "200":
@@ -1244,7 +1244,7 @@ paths:
                         local:
                           type: array
                           items: {type: string}
-                          description: "The listeners on this host: ids of containers, names of other ports, or the bridge's name for the host
+                          description: "The listeners on this host: IDs of containers, names of other ports, or the bridge's name for the host
                             itself."
                         sentBytesPerSecond:
                           type: integer
@@ -1344,7 +1344,7 @@ paths:
         - name: container
           in: path
           required: true
-          description: The container, as in `POST /v1/containers`, or a prefix of its recorded id.
+          description: The container, as in `POST /v1/containers`, or a prefix of its recorded ID.
           schema: {type: string, minLength: 1, maxLength: 4096}
         - name: interface
           in: query
@@ -1504,7 +1504,7 @@ paths:
                   type: string
                   minLength: 1
                   maxLength: 4096
-                  description: The name or id of a container. Specify either this field or `network`.
+                  description: The name or ID of a container. Specify either this field or `network`.
                 network:
                   type: string
                   minLength: 1
@@ -1687,7 +1687,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/allowlists/suggestion:
     get:
-      summary: Suggest allowlists for a container from this host's flow record, based on what it used or on its current
+      summary: Suggest allowlists for a container from this host's connection history, based on what it used or on its current
         allowlists plus what they denied
       parameters:
         - name: container
@@ -1796,7 +1796,7 @@ paths:
                         properties:
                           id:
                             type: string
-                            description: The container's id. It starts with `weave:` if the addresses belong to no container.
+                            description: The container's ID. It starts with `weave:` if the addresses belong to no container.
                           container: {type: string, description: The container's name.}
                           host:
                             type: object
@@ -4164,7 +4164,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/routes:
     get:
-      summary: List the routes that hosts announce to networks outside the mesh
+      summary: List the routes that hosts announce to subnets outside the mesh
       responses:
         "200":
           description: Success
@@ -4185,10 +4185,10 @@ paths:
                   type: string
                   minLength: 1
                   maxLength: 4096
-                  description: An IPv4 network such as `192.168.5.0/24`, or `default`.
+                  description: An IPv4 subnet such as `192.168.5.0/24`, or `default`.
                 twoWay:
                   type: boolean
-                  description: Do not masquerade, and let the network's machines connect to containers.
+                  description: Do not masquerade, and let the subnet's machines connect to containers.
                   default: false
               required: [network]
       responses:
@@ -4203,7 +4203,7 @@ paths:
                     type: string
                     minLength: 1
                     maxLength: 4096
-                    description: An IPv4 network such as `192.168.5.0/24`, or `default`.
+                    description: An IPv4 subnet such as `192.168.5.0/24`, or `default`.
                   host:
                     type: object
                     properties: {id: {type: string}, name: {type: string}}
@@ -4229,12 +4229,12 @@ paths:
                           type: string
                           minLength: 1
                           maxLength: 4096
-                          description: An IPv4 address in the route's network.
+                          description: An IPv4 address in the route's subnet.
                       required: [name, address]
                     description: The DNS names in the approval, sorted.
                   conflict:
                     anyOf: [{type: string}, {type: "null"}]
-                    description: A network on this host that overlaps the route. If there is one, only containers with `--route` use the
+                    description: A subnet on this host that overlaps the route. If there is one, only containers with `--route` use the
                       route, unless the route leads to Services.
                   unaccepted:
                     anyOf: [{enum: [public, name-server, limit], type: string}, {type: "null"}]
@@ -4263,7 +4263,7 @@ paths:
         - name: network
           in: query
           required: true
-          description: An IPv4 network such as `192.168.5.0/24`, or `default`.
+          description: An IPv4 subnet such as `192.168.5.0/24`, or `default`.
           schema: {type: string, minLength: 1, maxLength: 4096}
       responses:
         "200":
@@ -4312,7 +4312,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/routes/accepted:
     put:
-      summary: Let this host's own programs use the routes within a network
+      summary: Let this host's own programs use the routes within a subnet
       requestBody:
         required: true
         content:
@@ -4324,7 +4324,7 @@ paths:
                   type: string
                   minLength: 1
                   maxLength: 4096
-                  description: An IPv4 network such as `192.168.5.0/24`, or `default`.
+                  description: An IPv4 subnet such as `192.168.5.0/24`, or `default`.
               required: [network]
       responses:
         "200":
@@ -4339,12 +4339,12 @@ paths:
           description: Failure, ROUTE_INVALID
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
     delete:
-      summary: Decline previously accepted routes to a network
+      summary: Decline previously accepted routes to a subnet
       parameters:
         - name: network
           in: query
           required: true
-          description: An IPv4 network such as `192.168.5.0/24`, or `default`.
+          description: An IPv4 subnet such as `192.168.5.0/24`, or `default`.
           schema: {type: string, minLength: 1, maxLength: 4096}
       responses:
         "200":
@@ -4360,7 +4360,7 @@ paths:
           content: {application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}}
   /v1/routes/approvals:
     put:
-      summary: Allow a host to act as the gateway to a network, or to use its route
+      summary: Allow a host to act as the gateway to a subnet, or to use its route
       requestBody:
         required: true
         content:
@@ -4372,15 +4372,15 @@ paths:
                   type: string
                   minLength: 1
                   maxLength: 4096
-                  description: An IPv4 network such as `192.168.5.0/24`, or `default`.
+                  description: An IPv4 subnet such as `192.168.5.0/24`, or `default`.
                 host:
                   type: string
                   minLength: 1
                   maxLength: 4096
-                  description: The name, id or key of the host to approve.
+                  description: The name, ID or key of the host to approve.
                 use:
                   type: boolean
-                  description: The approval lets a confined host use the routes to the network, but not act as their gateway.
+                  description: The approval lets a confined host use the routes to the subnet, but not act as their gateway.
                   default: false
                 names:
                   type: array
@@ -4396,11 +4396,11 @@ paths:
                         type: string
                         minLength: 1
                         maxLength: 4096
-                        description: An IPv4 address in the route's network.
+                        description: An IPv4 address in the route's subnet.
                     required: [name, address]
                   maxItems: 256
-                  description: DNS names of machines in the network. They replace the approval's current names, which are kept if the
-                    field is absent. Cannot be combined with `use`.
+                  description: DNS names of machines in the subnet. They replace the approval's current names, which are kept if the field
+                    is absent. Cannot be combined with `use`.
               required: [network, host]
       responses:
         "200":
@@ -4425,7 +4425,7 @@ paths:
                           type: string
                           minLength: 1
                           maxLength: 4096
-                          description: An IPv4 address in the route's network.
+                          description: An IPv4 address in the route's subnet.
                       required: [name, address]
                     description: The DNS names in the approval, sorted.
                   removedNames:
@@ -4443,17 +4443,17 @@ paths:
         - name: network
           in: query
           required: true
-          description: An IPv4 network such as `192.168.5.0/24`, or `default`.
+          description: An IPv4 subnet such as `192.168.5.0/24`, or `default`.
           schema: {type: string, minLength: 1, maxLength: 4096}
         - name: host
           in: query
           required: true
-          description: The name, id or key of the host to approve.
+          description: The name, ID or key of the host to approve.
           schema: {type: string, minLength: 1, maxLength: 4096}
         - name: use
           in: query
           required: false
-          description: The approval lets a confined host use the routes to the network, but not act as their gateway.
+          description: The approval lets a confined host use the routes to the subnet, but not act as their gateway.
           schema: {type: boolean, default: false}
       responses:
         "200":
@@ -4539,7 +4539,7 @@ paths:
                   type: string
                   minLength: 1
                   maxLength: 4096
-                  description: The name, id or key of the container's host, to which the port is pinned. If absent, the port keeps its
+                  description: The name, ID or key of the container's host, to which the port is pinned. If absent, the port keeps its
                     current host, or uses the only host that has the container.
                 mayMove:
                   type: boolean
@@ -4622,7 +4622,7 @@ paths:
                   type: string
                   minLength: 1
                   maxLength: 4096
-                  description: The publishing host's name, id or key.
+                  description: The publishing host's name, ID or key.
               required: [name, ports, host]
       responses:
         "200":
@@ -4657,7 +4657,7 @@ paths:
         - name: host
           in: query
           required: true
-          description: The publishing host's name, id or key.
+          description: The publishing host's name, ID or key.
           schema: {type: string, minLength: 1, maxLength: 4096}
       responses:
         "200":
@@ -4839,7 +4839,7 @@ paths:
         - name: host
           in: path
           required: true
-          description: The host's name, id or key.
+          description: The host's name, ID or key.
           schema: {type: string, minLength: 1, maxLength: 4096}
       requestBody:
         required: false
@@ -4876,7 +4876,7 @@ paths:
         - name: host
           in: path
           required: true
-          description: The host's name, id or key.
+          description: The host's name, ID or key.
           schema: {type: string, minLength: 1, maxLength: 4096}
       responses:
         "200":
@@ -5056,7 +5056,7 @@ paths:
         - name: host
           in: path
           required: true
-          description: A host name, id or key.
+          description: A host name, ID or key.
           schema: {type: string, minLength: 1, maxLength: 4096}
       requestBody:
         required: true
@@ -5085,7 +5085,7 @@ paths:
         - name: host
           in: path
           required: true
-          description: A host name, id or key.
+          description: A host name, ID or key.
           schema: {type: string, minLength: 1, maxLength: 4096}
       responses:
         "200":
@@ -5442,7 +5442,7 @@ paths:
         - name: about
           in: query
           required: true
-          description: A mesh address, or a host name, id or key prefix.
+          description: A mesh address, or a host name, ID or key prefix.
           schema: {type: string, minLength: 1, maxLength: 4096}
       responses:
         "200":
@@ -5545,7 +5545,7 @@ paths:
                     description: The container declares the name as a service. `GET /v1/services` has the service's address.
                   owner:
                     type: string
-                    description: A container's id, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or
+                    description: A container's ID, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or
                       `weave:extern` for anything else.
                   warnings: {type: array, items: {type: string}}
                   changed: {type: boolean, description: False if nothing needed to change.}
@@ -5646,7 +5646,7 @@ paths:
         - name: host
           in: query
           required: true
-          description: The name or id of the host that may publish the name.
+          description: The name or ID of the host that may publish the name.
           schema: {type: string, minLength: 1, maxLength: 4096}
       responses:
         "200":
@@ -5799,7 +5799,7 @@ paths:
                     items:
                       type: object
                       properties:
-                        id: {type: string, description: The id of the host that recorded the flows.}
+                        id: {type: string, description: The ID of the host that recorded the flows.}
                         name: {type: string}
                         state:
                           enum: [answered, silent, off, refused]
@@ -5808,7 +5808,7 @@ paths:
                             admin may read another host's flows. In these cases the other fields are empty."
                         watchedMs:
                           type: integer
-                          description: The period that the record covers, at most a week. Periods in which the router was not counting flows are
+                          description: The period that the history covers, at most a week. Periods in which the router was not counting flows are
                             excluded.
                         incomplete:
                           type: array
@@ -6236,7 +6236,7 @@ paths:
                     items:
                       type: object
                       properties:
-                        id: {type: string, description: The id of the host that recorded the flows.}
+                        id: {type: string, description: The ID of the host that recorded the flows.}
                         name: {type: string}
                         state:
                           enum: [answered, silent, off, refused]
@@ -6245,7 +6245,7 @@ paths:
                             admin may read another host's flows. In these cases the other fields are empty."
                         watchedMs:
                           type: integer
-                          description: The period that the record covers, at most a week. Periods in which the router was not counting flows are
+                          description: The period that the history covers, at most a week. Periods in which the router was not counting flows are
                             excluded.
                         incomplete:
                           type: array
@@ -6267,7 +6267,7 @@ paths:
                         hosts:
                           type: array
                           items: {type: string}
-                          description: The ids of the hosts on which it runs or ran.
+                          description: The IDs of the hosts on which it runs or ran.
                         manifests:
                           type: array
                           items: {}
@@ -6492,7 +6492,7 @@ components:
           description: The container declares the name as a service. `GET /v1/services` has the service's address.
         owner:
           type: string
-          description: A container's id, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or
+          description: A container's ID, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or
             `weave:extern` for anything else.
         warnings: {type: array, items: {type: string}}
       required: [name, addresses, services, owner, warnings]
@@ -6510,7 +6510,7 @@ components:
           type: string
           minLength: 1
           maxLength: 4096
-          description: The path or name of a network namespace, a process id, or an id or name in podman, Docker or containerd.
+          description: The path or name of a network namespace, a process ID, or an ID or name in podman, Docker or containerd.
         addresses:
           type: array
           items: {type: string, minLength: 1, maxLength: 4096}
@@ -6623,7 +6623,7 @@ components:
             it cannot access the runtime's files.
         namespaceIdentity:
           type: string
-          description: The namespace's device and inode numbers. The router checks them, because the process id in the path may
+          description: The namespace's device and inode numbers. The router checks them, because the process ID in the path may
             refer to a different process in its PID namespace.
         delegated:
           type: object
@@ -6846,7 +6846,7 @@ components:
           type: string
           minLength: 1
           maxLength: 4096
-          description: The container, as in `POST /v1/containers`, or a prefix of its recorded id.
+          description: The container, as in `POST /v1/containers`, or a prefix of its recorded ID.
         interface: {type: string, minLength: 1, maxLength: 4096, description: Only this interface.}
         network:
           type: string
@@ -6879,7 +6879,7 @@ components:
           type: string
           minLength: 1
           maxLength: 4096
-          description: A mesh address, or a host name, id or key prefix.
+          description: A mesh address, or a host name, ID or key prefix.
       required: [about]
     ExplainView:
       type: object
@@ -6965,7 +6965,7 @@ components:
           type: array
           items: {type: string, minLength: 1, maxLength: 4096}
           maxItems: 1000
-          description: Interfaces (`eth1`) and networks (`192.168.5.0/24`) whose machines may connect to containers through this
+          description: Interfaces (`eth1`) and subnets (`192.168.5.0/24`) whose machines may connect to containers through this
             host. On the default network, machines behind a listed interface also use this host's routes. If absent, the
             list does not change.
       required: []
@@ -7013,7 +7013,7 @@ components:
           description: The name of the container or host when the flow began, or the DNS name.
         host:
           anyOf: [{type: string}, {type: "null"}]
-          description: The id of the host, or of the container's host.
+          description: The ID of the host, or of the container's host.
         ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
         services:
           type: array
@@ -7055,7 +7055,7 @@ components:
     FlowRecordView:
       type: object
       properties:
-        id: {type: string, description: The id of the host that recorded the flows.}
+        id: {type: string, description: The ID of the host that recorded the flows.}
         name: {type: string}
         state:
           enum: [answered, silent, off, refused]
@@ -7064,7 +7064,7 @@ components:
             admin may read another host's flows. In these cases the other fields are empty."
         watchedMs:
           type: integer
-          description: The period that the record covers, at most a week. Periods in which the router was not counting flows are
+          description: The period that the history covers, at most a week. Periods in which the router was not counting flows are
             excluded.
         incomplete:
           type: array
@@ -7094,7 +7094,7 @@ components:
                     description: The name of the container or host when the flow began, or the DNS name.
                   host:
                     anyOf: [{type: string}, {type: "null"}]
-                    description: The id of the host, or of the container's host.
+                    description: The ID of the host, or of the container's host.
                   ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
                   services:
                     type: array
@@ -7227,7 +7227,10 @@ components:
           minimum: 0
           description: Only flows that were last seen within this many milliseconds. That time is only known to within a minute,
             so flows that are up to a minute older are included too.
-        hosts: {enum: [self, all], type: string, description: "Whose flow records to list; default: self."}
+        hosts:
+          enum: [self, all]
+          type: string
+          description: "Whose connection history to list; default: self."
       required: []
     FlowRecordsView:
       type: object
@@ -7259,7 +7262,7 @@ components:
               description: The name of the container or host when the flow began, or the DNS name.
             host:
               anyOf: [{type: string}, {type: "null"}]
-              description: The id of the host, or of the container's host.
+              description: The ID of the host, or of the container's host.
             ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
             services:
               type: array
@@ -7776,7 +7779,7 @@ components:
                     description: The name of the container or host when the flow began, or the DNS name.
                   host:
                     anyOf: [{type: string}, {type: "null"}]
-                    description: The id of the host, or of the container's host.
+                    description: The ID of the host, or of the container's host.
                   ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
                   services:
                     type: array
@@ -7845,7 +7848,7 @@ components:
                     description: The name of the container or host when the flow began, or the DNS name.
                   host:
                     anyOf: [{type: string}, {type: "null"}]
-                    description: The id of the host, or of the container's host.
+                    description: The ID of the host, or of the container's host.
                   ended: {type: boolean, description: Whether the container has lost the address since the flow began.}
                   services:
                     type: array
@@ -7996,7 +7999,7 @@ components:
           type: string
           minLength: 1
           maxLength: 4096
-          description: The name or id of the host that may publish the name.
+          description: The name or ID of the host that may publish the name.
       required: [name, host]
     NameRequest:
       type: object
@@ -8131,7 +8134,7 @@ components:
                 description: The container declares the name as a service. `GET /v1/services` has the service's address.
               owner:
                 type: string
-                description: A container's id, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or
+                description: A container's ID, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or
                   `weave:extern` for anything else.
               container: {type: string, description: "The name of its container, if the container is running."}
               host:
@@ -8173,7 +8176,7 @@ components:
             it cannot access the runtime's files.
         namespaceIdentity:
           type: string
-          description: The namespace's device and inode numbers. The router checks them, because the process id in the path may
+          description: The namespace's device and inode numbers. The router checks them, because the process ID in the path may
             refer to a different process in its PID namespace.
       required: [command, netns, input]
     NetworkView:
@@ -8552,7 +8555,7 @@ components:
           description: The container declares the name as a service. `GET /v1/services` has the service's address.
         owner:
           type: string
-          description: A container's id, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or
+          description: A container's ID, `weave:expose` for the host itself, `weave:route` for a name in a route's approval, or
             `weave:extern` for anything else.
       required: [name, addresses, services, owner]
     ReleaseRequest:
@@ -8612,7 +8615,7 @@ components:
           type: string
           minLength: 1
           maxLength: 4096
-          description: An IPv4 network such as `192.168.5.0/24`, or `default`.
+          description: An IPv4 subnet such as `192.168.5.0/24`, or `default`.
         host:
           type: object
           properties: {id: {type: string}, name: {type: string}}
@@ -8638,12 +8641,12 @@ components:
                 type: string
                 minLength: 1
                 maxLength: 4096
-                description: An IPv4 address in the route's network.
+                description: An IPv4 address in the route's subnet.
             required: [name, address]
           description: The DNS names in the approval, sorted.
         conflict:
           anyOf: [{type: string}, {type: "null"}]
-          description: A network on this host that overlaps the route. If there is one, only containers with `--route` use the
+          description: A subnet on this host that overlaps the route. If there is one, only containers with `--route` use the
             route, unless the route leads to Services.
         unaccepted:
           anyOf: [{enum: [public, name-server, limit], type: string}, {type: "null"}]
@@ -8784,7 +8787,7 @@ components:
                 type: string
                 minLength: 1
                 maxLength: 4096
-                description: An IPv4 network such as `192.168.5.0/24`, or `default`.
+                description: An IPv4 subnet such as `192.168.5.0/24`, or `default`.
               host:
                 type: object
                 properties: {id: {type: string}, name: {type: string}}
@@ -8803,11 +8806,11 @@ components:
                       type: string
                       minLength: 1
                       maxLength: 4096
-                      description: An IPv4 address in the route's network.
+                      description: An IPv4 address in the route's subnet.
                   required: [name, address]
                 description: The DNS names in the approval, sorted.
             required: [network, host, names]
-          description: The hosts that may act as gateways, including for networks that they do not announce.
+          description: The hosts that may act as gateways, including for subnets that they do not announce.
         uses:
           type: array
           items:
@@ -8817,22 +8820,22 @@ components:
                 type: string
                 minLength: 1
                 maxLength: 4096
-                description: An IPv4 network such as `192.168.5.0/24`, or `default`.
+                description: An IPv4 subnet such as `192.168.5.0/24`, or `default`.
               host:
                 type: object
                 properties: {id: {type: string}, name: {type: string}}
                 required: [id, name]
             required: [network, host]
-          description: The networks whose routes confined hosts are approved to use.
+          description: The subnets whose routes confined hosts are approved to use.
         accepted:
           type: array
           items: {type: string}
-          description: The networks whose routes this host's programs may use, as set by `PUT /v1/routes/accepted`.
+          description: The subnets whose routes this host's programs may use, as set by `PUT /v1/routes/accepted`.
         exported:
           type: array
           items: {type: string}
-          description: The mesh addresses that two-way networks reach through this host, for use with BGP. This is the mesh's
-            range or, in a routed mesh, the host's blocks.
+          description: The mesh addresses that subnets with two-way routes reach through this host, for use with BGP. This is the
+            mesh's range or, in a routed mesh, the host's blocks.
       required: [mode, routes, approvals, uses, accepted, exported]
     SharedAddressView:
       type: object
@@ -8870,7 +8873,7 @@ components:
     TraceRequest:
       type: object
       properties:
-        to: {type: string, minLength: 1, maxLength: 4096, description: "A host name, id or key prefix."}
+        to: {type: string, minLength: 1, maxLength: 4096, description: "A host name, ID or key prefix."}
       required: [to]
     TraceView:
       type: object

@@ -30,7 +30,7 @@ export type SuggestedServiceView = Json<typeof SuggestedServiceView>;
 const SuggestedServiceView = v.object({
   namespace: v.string(),
   name: about(v.string(), "The service's name, derived from the labels of its containers."),
-  hosts: about(texts, "The ids of the hosts on which it runs or ran."),
+  hosts: about(texts, "The IDs of the hosts on which it runs or ran."),
   manifests: about(
     v.array(v.unknown()),
     "A NetworkPolicy. If the service's containers used DNS names, it is followed by ClusterNetworkPolicies that accept these names.",

@@ -9,7 +9,7 @@ const ports = about(
 const service = { name: about(word, "The container's name."), network: v.optional(word, "weave"), ports };
 const masquerade = about(v.boolean(), "The container sees this host's address in place of the client's.");
 const mayMove = about(v.boolean(), "The port follows the container's name to any host.");
-const ApprovalRequest = v.object({ ...service, host: about(word, "The publishing host's name, id or key.") });
+const ApprovalRequest = v.object({ ...service, host: about(word, "The publishing host's name, ID or key.") });
 const serviceView = { name: v.string(), network: v.string(), ports: about(v.string(), "The container's ports.") };
 
 export type PublicationView = Json<typeof PublicationView>;
@@ -54,7 +54,7 @@ export const publishRoutes = {
       masquerade: v.optional(masquerade, false),
       host: about(
         v.optional(word),
-        "The name, id or key of the container's host, to which the port is pinned. If absent, the port keeps its current host, or uses the only host that has the container.",
+        "The name, ID or key of the container's host, to which the port is pinned. If absent, the port keeps its current host, or uses the only host that has the container.",
       ),
       mayMove: v.optional(mayMove, false),
       mayBeAbsent: v.optional(

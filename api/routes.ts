@@ -373,7 +373,7 @@ export const routes = {
   ...meshAllowlistRoutes,
   "GET /v1/allowlists/suggestion": {
     summary:
-      "Suggest allowlists for a container from this host's flow record, based on what it used or on its current allowlists plus what they denied",
+      "Suggest allowlists for a container from this host's connection history, based on what it used or on its current allowlists plus what they denied",
     request: v.object({ container: about(word, "The name of a container, which may have been removed.") }),
     answer: AllowlistSuggestionView,
     errors: ["CONTAINER_UNKNOWN", "FLOWS_NOT_COUNTED"],

@@ -4,7 +4,7 @@ import { about, type Json } from "./schema.ts";
 
 export type ReplicaView = Json<typeof ReplicaView>;
 const ReplicaView = v.object({
-  id: about(v.string(), "The container's id. It starts with `weave:` if the addresses belong to no container."),
+  id: about(v.string(), "The container's ID. It starts with `weave:` if the addresses belong to no container."),
   container: about(v.string(), "The container's name."),
   host: v.object({ id: v.string(), name: v.string() }),
   addresses: about(v.array(v.string()), "The replica's own addresses. Empty if it is stopped."),

@@ -13,7 +13,7 @@ export const refusalMeanings = {
   /** The connection leads back to this very host. */
   self: "the address points back to this host",
   /** Another peer of the mesh with another key has the same short id, the last four bytes of its id. */
-  "duplicate-id": `another host has the same short id. On the rejected host, run ${newIdentityRemedy}`,
+  "duplicate-id": `another host has the same short ID. On the rejected host, run ${newIdentityRemedy}`,
   /** Two running hosts have proved that they own the same identity key. */
   "cloned-identity": `two running hosts have the same identity. On the copy, run ${newIdentityRemedy}`,
   /** The two sides belong to meshes that were created independently. */

@@ -62,7 +62,7 @@ type AllocateRequest = Extract<IpamRequest, { readonly kind: "allocate" }>;
 type ClaimRequest = Extract<IpamRequest, { readonly kind: "claim" }>;
 type Denial = Extract<SearchOutcome, { readonly kind: "denied" }>;
 
-const remedy = "reconnect the host, or remove it permanently by passing its id to weave host rm --now";
+const remedy = "reconnect the host, or remove it permanently by passing its ID to weave host rm --now";
 
 type AddressRequest = Exclude<IpamRequest, { readonly kind: "leave" }>;
 

@@ -104,7 +104,7 @@ function explain(
     case "unidentified":
       if (runtime?.kind === "docker")
         return [
-          "weave could not identify the container, which happens when Docker starts several at once",
+          "weave could not identify the container, which happens when Docker starts several at the same time",
           `${defersStarts ? "" : "run weave set --deferred-starts and "}start containers one at a time, use Docker 29 or later, or ${fix}`,
         ];
       if (runtime?.kind === "podman")

@@ -169,7 +169,7 @@ export class HostFlows {
     const reader = this.#reader;
     const verdicts = this.#verdicts;
     this.#readAfterChange = deps.controllers.add({
-      name: "the flow record",
+      name: "the connection history",
       warningKind: "policy",
       enforces: [],
       inputs: { changes: this.#changes },

@@ -18,7 +18,7 @@ export interface MixedReleases {
   readonly levelOf: (host: PeerKey) => number;
 }
 
-const mixedReleases = new SharedState<MixedReleases>("mixed releases");
+const mixedReleases = new SharedState<MixedReleases>("mixed versions");
 
 const model: Model = {
   check(snapshot, hop) {

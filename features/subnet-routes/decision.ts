@@ -197,8 +197,8 @@ function inRoutedMesh(snapshot: Snapshot, { host, entry, exit, packet }: Hop): D
   return denied(
     "not_exposed",
     host,
-    `in a routed mesh, ${host.name} forwards only between its own containers and the networks that it announces`,
-    `On the container's host, announce the network of ${outside} with weave route add --two-way`,
+    `in a routed mesh, ${host.name} forwards only between its own containers and the subnets that it announces`,
+    `On the container's host, announce the subnet of ${outside} with weave route add --two-way`,
   );
 }
 
@@ -246,7 +246,7 @@ function fromAttachedNetwork(snapshot: Snapshot, { host, exit, packet: { destina
   return denied(
     "forged_source",
     host,
-    `${host.name} is directly connected to ${attached}, so it drops replies from that network that arrive through the exit gateway`,
+    `${host.name} is directly connected to ${attached}, so it drops replies from that subnet that arrive through the exit gateway`,
     "Connect from a container without the label weave.route=default",
   );
 }

@@ -54,7 +54,7 @@ export function limitWarnings(all: readonly Candidate[], self: PeerKey): readonl
   const warnings: string[] = [];
   if (unused.length > 0)
     warnings.push(
-      `the mesh has routes to more than ${networksMax} networks, so this host is not using ${abridged(unused, 3)}. Combine some routes into a larger range`,
+      `the mesh has routes to more than ${networksMax} subnets, so this host is not using ${abridged(unused, 3)}. Combine some routes into a larger range`,
     );
   if (gateways.size > probedMax)
     warnings.push(

@@ -285,7 +285,7 @@ export class MeshRoutes {
       const network = formatCidr(route) as Prefix;
       const conflict = this.conflictOf(route, gateway.offer !== undefined);
       if (conflict !== undefined)
-        return [{ network, reason: `it overlaps the host's own network ${formatCidr(conflict)}` }];
+        return [{ network, reason: `it overlaps the host's own subnet ${formatCidr(conflict)}` }];
       const waiting = whyWaiting(route);
       const remedy = `To accept it, run weave route accept ${network}`;
       return waiting === undefined ? [] : [{ network, reason: unacceptedReasons[waiting], remedy }];

@@ -174,11 +174,11 @@ export function whyNoGateway(snapshot: Snapshot, { host, packet, original }: Tra
     );
   const network = destinationText(route.network);
   const gateway = hostOf(snapshot.get(meshState), route.host);
-  const attached = `${gateway.name} is directly connected to the network that contains ${destination}, and its default route excludes that network`;
+  const attached = `${gateway.name} is directly connected to the subnet that contains ${destination}, and its default route excludes that network`;
   return (
     whyUnusable(snapshot, host, route, destination) ??
     (route.host === host.key
-      ? denied("no_gateway", host, attached, "Announce that network too with weave route add")
+      ? denied("no_gateway", host, attached, "Announce that subnet too with weave route add")
       : denied("no_gateway", host, `the route to ${network} has no gateway yet`, `Run weave status on ${gateway.name}`))
   );
 }
@@ -216,7 +216,7 @@ export function whyUnused(
     return denied(
       "no_route",
       host,
-      `${subject}, because only the weave network supports routes`,
+      `${subject}, because only the default network supports routes`,
       "Attach it to that network too",
     );
   const remedy = client.isPod

@@ -364,7 +364,7 @@ export class Admin {
     if (this.#membership.shortIds.isTaken(peer))
       return changeRefused(
         "API_REQUEST_INVALID",
-        `cannot admit ${name}: another host has the same short id. Give the node a new key`,
+        `cannot admit ${name}: another host has the same short ID. Give the node a new key`,
       );
     if (this.#isFull()) return full;
     const before = this.#statementOf({ peer, name: this.#membership.freeNameFor(peer, name, cluster) });

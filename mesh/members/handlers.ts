@@ -136,7 +136,7 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
       if (!found)
         throw apiError(
           "INVITATION_UNKNOWN",
-          `no open invitation has the id ${id}; run weave invite ls to list invitations`,
+          `no open invitation has the ID ${id}; run weave invite ls to list invitations`,
           { id },
         );
       return declare({ kind: "cancel-invitation", invitation: found.invitation });

@@ -581,7 +581,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   /** Carries out a request and returns the reply, or undefined if the reply follows later. */
   #answer(request: number, body: MembersRequest): MembersReply | undefined {
     const mesh = this.#mesh;
-    assert(mesh, "a launch founds a mesh, or joins one");
+    assert(mesh, "a launch either bootstraps a mesh or joins one");
     const admission = this.#admission;
     if (admission === "open" && ["invite", "confine", "accept-key", "replace-key"].includes(body.kind))
       return meshIsOpen;

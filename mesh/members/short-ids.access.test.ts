@@ -25,7 +25,7 @@ describe.each([
     const newcomer = join(11, lateKey, admin, {});
     expect(newcomer.meet(admin)[1]).toBe("duplicate-id");
     admin.request({ kind: "admit-node", peer: newcomer.key, name: "node", cluster: "prod" });
-    expect(admin.lastRefusal).toContain("short id");
+    expect(admin.lastRefusal).toContain("short ID");
     expect(admin.members.isMember(newcomer.key)).toBe(false);
     admin.request(ejection(holder));
     newcomer.meet(admin);

@@ -440,9 +440,9 @@ describe("a plan", () => {
     };
     expect(effectLines(effect, true)).toEqual([
       "would deny 2 of 9 recorded connections:",
-      "  FROM           TO  PORT   LAST  DENIED BY",
-      "  web            db  tcp/1  0ms   policy_ingress: shop/db",
-      "  some visitors  db  tcp/5  0ms   policy_ingress: shop/db",
+      "  FROM                   TO  PORT   LAST  DENIED BY",
+      "  web                    db  tcp/1  0ms   policy_ingress: shop/db",
+      "  some external clients  db  tcp/5  0ms   policy_ingress: shop/db",
       "would allow 1 of 9 recorded connections:",
       "  FROM  TO  PORT   LAST  WAS DENIED BY",
       "  web   db  tcp/2  0ms   policy_ingress: shop/db",

@@ -72,7 +72,7 @@ export function addCommands(program: Command): void {
         "Run this command on an admin host. HOSTS are names or IDs from weave host ls. All members then reject connections from the removed host, and the token that it joined with stops working. To remove an admin, you need the recovery phrase.\n\nIn a mesh that uses --password-file or --open, you can run this command on any host. However, removal does not lock a host out of such a mesh, because the host can rejoin with a new identity.",
       examples: [
         ["host rm host3", "its addresses are released after a day"],
-        ["host rm --now host3", "only if host3 is gone for good and all other hosts are connected"],
+        ["host rm --now host3", "only if host3 is permanently offline and all other hosts are connected"],
         ["host rm --keep-token host3", "if other hosts still need the token that host3 joined with"],
       ],
     }),

@@ -178,5 +178,5 @@ function endText(end: FlowEndView, host?: string): string {
 }
 
 function nameOf({ address, name }: FlowEndView): string {
-  return name ?? address ?? "(visitors)";
+  return name ?? address ?? "(external)";
 }

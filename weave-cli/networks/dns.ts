@@ -164,7 +164,7 @@ function namesText({ domain, listening, failures, upstream, names, approvals }: 
       ...(hasSeparate ? [network ?? "weave"] : []),
       `${addresses.join(" ") || "(stopped)"}${overridden ? " (overridden)" : ""}`,
       containerOf(owner, host.id),
-      `${host.name}${offline ? " (away)" : ""}${unhealthy ? " (unhealthy)" : ""}${stopping ? " (stopping)" : ""}`,
+      `${host.name}${offline ? " (offline)" : ""}${unhealthy ? " (unhealthy)" : ""}${stopping ? " (stopping)" : ""}`,
     ],
   );
   return [

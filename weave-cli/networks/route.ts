@@ -23,7 +23,7 @@ export async function add(network: string, { json = false, twoWay = false }: Out
   note("weave: other hosts will use the route once an admin approves it. Run this on an admin host:");
   const { members } = await new WeaveClient().call("GET /v1/members");
   note(`  weave route approve ${hostArgument(route.host, members)} ${route.network}`);
-  if (route.network !== "default") note("To also name a machine in that network, add --name NAME=ADDRESS");
+  if (route.network !== "default") note("To also name a machine in that subnet, add --name NAME=ADDRESS");
 }
 
 export async function remove(networks: readonly string[], options: OutputOptions): Promise<void> {
@@ -119,7 +119,7 @@ function machineIn(network: string, text: string): { readonly name: string; read
   const [name = "", address = ""] = text.split("=");
   const prefix = parsePrefix(network);
   if (prefix === undefined)
-    throw invalidField("name", `--name requires a network such as 192.168.5.0/24, not ${network}`);
+    throw invalidField("name", `--name requires a subnet such as 192.168.5.0/24, not ${network}`);
   if (name !== "" && isIp(address) && prefixContains(prefix, address)) return { name, address };
   throw invalidField("name", `--name ${text} is not valid. Use NAME=ADDRESS, with an address in ${network}`);
 }

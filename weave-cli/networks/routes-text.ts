@@ -27,7 +27,7 @@ export function routesText(
     ),
     ...uses.map(({ host, network }) => `${label(host)} may use the route to ${network}.`),
     ...(accepted.length > 0 ? [`This host accepts routes within ${accepted.join(", ")}.`] : []),
-    ...(exported.length > 0 ? [`Two-way networks reach ${exported.join(", ")} through this host.`] : []),
+    ...(exported.length > 0 ? [`Subnets with two-way routes reach ${exported.join(", ")} through this host.`] : []),
     ...(direct === undefined ? [] : [`Routes between hosts: ${direct}.`]),
     ...(tunnels.length > 0 ? [table(tunnels, "  ")] : []),
   ].join("\n");

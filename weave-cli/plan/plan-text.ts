@@ -132,7 +132,7 @@ function rowsOf(connections: readonly PlannedConnectionView[], column: string): 
 }
 
 function clientText({ from, partly }: PlannedConnectionView): string {
-  return from.address === null ? `${partly ? "some " : ""}visitors` : endText(from);
+  return from.address === null ? `${partly ? "some " : ""}external clients` : endText(from);
 }
 
 function endText({ name, address, ended }: PlannedConnectionView["to"]): string {

@@ -132,7 +132,7 @@ function serviceComments(
   const unknown = hosts.flatMap((id) => missing.get(id) ?? []);
   const lines = [`${namespace}/${name}${closed.length === 0 ? "" : ` ${closed.join(" and ")} no connections`}`];
   if (unknown.length > 0)
-    lines.push(`INCOMPLETE: it runs on ${abridged(unknown, itemsShown)}, whose flow records are missing.`);
+    lines.push(`INCOMPLETE: it runs on ${abridged(unknown, itemsShown)}, whose connection history is missing.`);
   if (limitedBy.length > 0)
     lines.push(
       `Its rules were narrowed so that they allow nothing that is denied by ${abridged(limitedBy, itemsShown)}.`,

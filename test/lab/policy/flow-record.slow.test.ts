@@ -91,9 +91,9 @@ for at in range(${count}):
     "internet null -> container web tcp/80 answered",
     "internet null -> container web tcp/80 answered",
   ]);
-  expect((await sh("h1", "weave flows --since 7d web")).match(/^\(visitors\) +web +tcp\/80 /gm)).toHaveLength(1);
+  expect((await sh("h1", "weave flows --since 7d web")).match(/^\(external\) +web +tcp\/80 /gm)).toHaveLength(1);
   expect((await recordsAt("h1"))[0]?.incomplete).toEqual([]);
-  await soon(async () => (await sh("h1", "weave flows web")).match(/^\(visitors\) +web +tcp\/80 /gm)).toHaveLength(1);
+  await soon(async () => (await sh("h1", "weave flows web")).match(/^\(external\) +web +tcp\/80 /gm)).toHaveLength(1);
 });
 
 test("the changing addresses of a name are one row", async () => {
