@@ -127,3 +127,72 @@ test("no identifier or file name of the product has a private word", () => {
   expect(files).toContain("mesh/wire.proto");
   expect(files.flatMap((file) => privateNamesIn(file, readFileSync(file, "utf8")))).toEqual([]);
 });
+
+/** Words that the code may use, but that messages, help and the user documentation may not. */
+const avoidedInProse: readonly (readonly [pattern: RegExp, instead: string])[] = [
+  [/\beject(s|ed|ing|ions?)?\b/i, "remove"],
+  [/\bdismiss(es|ed|ing|als?)?\b/i, "demote"],
+  [/\bfound(ers?|ed|ing|s)\b/i, "bootstrap, or the first host"],
+  [/\bvisitors?\b/i, "external client"],
+  [/(?<![-$])\bfolders?\b(?!=)/i, "directory"],
+  [/\bprocessors?\b/i, "CPU"],
+  // "Operation not permitted" is the kernel's text for EPERM.
+  [/(?<!operation not )\bpermit(s|ted|ting)?\b/i, "allow"],
+  [/\bforbid(s|den|ding)?\b/i, "deny"],
+  [/\balso behind\b/i, "even behind"],
+  [/\bin force\b/i, "enforced"],
+  [/\bname servers?\b/i, "DNS server"],
+  [/\b(older|newer) releases?\b/i, "older version, or newer version"],
+];
+
+/** Strings of several words that are not prose: the words that lead to a command, and a signature's domain. */
+const notProse = new Set(["eject, kick, evict, ban, host revoke", "demote, dismiss", "weave node ejection\0"]);
+
+/** One message for each avoided word in the text. */
+function avoidedWordsIn(file: string, text: string): readonly string[] {
+  const prose = text.replace(/\s+/g, " ");
+  return avoidedInProse.flatMap(([pattern, instead]) => {
+    const found = pattern.exec(prose);
+    return found === null ? [] : `${file}: not "${found[0]}" but: ${instead}`;
+  });
+}
+
+/** The string literals, templates and JSX texts below a node that have several words. A single word may be a code. */
+function proseIn(node: unknown): readonly string[] {
+  if (typeof node !== "object" || node === null) return [];
+  const { value, quasis } = node as { value?: unknown; quasis?: { value: { cooked: string } }[] };
+  const text = quasis?.map((part) => part.value.cooked).join(" ") ?? value;
+  const isProse = typeof text === "string" && text.includes(" ") && !/^[A-Z]+ \/v1\//.test(text) && !notProse.has(text);
+  return [...(isProse ? [text] : []), ...Object.values(node).flatMap(proseIn)];
+}
+
+test.each([
+  ['const text = "the host was ejected";', 1],
+  // biome-ignore lint/suspicious/noTemplateCurlyInString: the source of a template
+  ["const text = `${some}visitors`;", 1],
+  ['const text = "rejected: operation not permitted";', 0],
+  ['const kind = "ejected"; // a dismissed admin', 0],
+])("counts the avoided words in: %s", (source, count) => {
+  expect(proseIn(parseAst(source)).flatMap((text) => avoidedWordsIn("a.ts", text))).toHaveLength(count);
+});
+
+test("no message or help text has an avoided word", () => {
+  const findings = productSources(/\.tsx?$/).flatMap((file) => {
+    const source = readFileSync(file, "utf8");
+    if (avoidedWordsIn(file, source).length === 0) return [];
+    const texts = proseIn(parseAst(source, { lang: file.endsWith("x") ? "tsx" : "ts" }));
+    return texts.flatMap((text) => avoidedWordsIn(file, text));
+  });
+  expect(findings).toEqual([]);
+});
+
+test("the user documentation has no avoided word", () => {
+  const files = productSources(/^(README|docs\/(guides|reference)\/.*)\.md$/);
+  expect(files).toContain("docs/reference/glossary.md");
+  const findings = files.flatMap((file) => {
+    // Link targets name source files, and the glossary says what the code calls some terms.
+    const text = readFileSync(file, "utf8").replace(/\]\([^)]*\)|The code .*\bcalls? .*/g, "");
+    return avoidedWordsIn(file, text);
+  });
+  expect(findings).toEqual([]);
+});
