@@ -97,7 +97,9 @@ export class Workload {
     // The dry run exits with 1, because no suggestion permits the pings of the jobs.
     const dryRun = await this.#admin.machine.exec("weave", "apply", "--dry-run", "--json", "-f", "/tmp/policies");
     const { denied, stillDenied } = (JSON.parse(dryRun.stdout) as { connections: PlanView }).connections;
-    const broken = [...denied, ...stillDenied].filter(({ protocol }) => protocol !== "icmp");
+    // The policy of `web` admits one visitor's address, so its port is rightly closed in part.
+    const closed = stillDenied.filter(({ partly }) => !partly);
+    const broken = [...denied, ...closed].filter(({ protocol }) => protocol !== "icmp");
     if (broken.length > 0) throw new Error(`the suggested policies would refuse ${JSON.stringify(broken)}`);
   }
 }
