@@ -85,10 +85,10 @@ async function expectPolicyHolds(): Promise<void> {
 async function expectJobIsLimited(host: string): Promise<void> {
   await expectOutput(host, `docker exec job ${download}`, "Printer ready");
   await expectRefusal(host, "docker exec job nslookup www.example.com", "NXDOMAIN");
-  await expectRefusal(host, "docker exec job wget -T 2 -qO- 203.0.113.60:6783", "timed out");
+  await expectRefusal(host, "docker exec job wget -T 2 -qO- 203.0.113.60:6783", "Connection refused");
   const newJob = "docker run --rm --network weave -l app=job -l weave.egress=downloads.example.net busybox";
   expect(await on(host, `${newJob} ${download}`)).toContain("Printer ready");
-  await expectRefusal(host, `${newJob} wget -T 2 -qO- ${nameServer}`, "timed out");
+  await expectRefusal(host, `${newJob} wget -T 2 -qO- ${nameServer}`, "Connection refused");
 }
 
 async function expectPortIsPublished(): Promise<void> {
