@@ -6,6 +6,7 @@ import { cpSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { run } from "../../host/run.ts";
 import { until } from "../lab/support/mesh-lab.ts";
+import type { Release } from "../next-release/package.ts";
 import { Machine } from "../package/machine.ts";
 import type { EventKind } from "./plan.ts";
 import type { Usage } from "./records.ts";
@@ -24,6 +25,8 @@ export interface Site {
 
 /** Generous, because other programs may use the same processors. */
 export const defaultTimeoutMs = 300_000;
+/** Containers of one Compose service share their rows in the record of flows, so that record must stop growing. */
+export const serviceLabel = "com.docker.compose.service";
 /** Has room for the six files of the router's log. */
 const diskSize = "80m";
 
@@ -37,6 +40,8 @@ export class Host {
   id = "";
   /** Its container's address. */
   address = "";
+  /** The package that it has installed. */
+  release: Release = "current";
   /** From the start of an event until the mesh has recovered. */
   touchedBy: EventKind | undefined;
   readonly #number: number;
@@ -62,8 +67,13 @@ export class Host {
   async install(): Promise<void> {
     await this.#createDisks();
     await this.boot();
-    await this.machine.ok("dpkg", "--install", "/packages/weave.deb");
+    await this.installPackage("current");
     await this.machine.ok("sh", "-ec", importImage);
+  }
+
+  async installPackage(release: Release): Promise<void> {
+    await this.machine.ok("dpkg", "--install", `/packages/${release}.deb`);
+    this.release = release;
   }
 
   /** Docker gets a plain file system, because its overlays cannot lie on an overlay. */

@@ -22,12 +22,12 @@ Needs root, Debian and about 3 GB of memory.
   --hours N        how long to run; every kind of event happens at least once
   --seed S         the order of events and their hosts (default: from the clock)
   --out DIR        folder for samples.jsonl and the hosts' logs (default: build/long-run)
-  --package FILE   use this Debian package (default: build one from this clone)
+  --package FILE   a Debian package that was built from this clone (default: build one)
   --report DIR     print the tables again from DIR/samples.jsonl, also during a run
 
 Examples:
   ./test/long-run --hours 2
-  ./test/long-run --hours 0.05 --seed 1    each kind of event once
+  ./test/long-run --hours 0.01 --seed 1    each kind of event once
 
 Exit status: 0 passed; 1 the mesh did not recover, or a resource grew; 64 invalid command line; 130 interrupted`;
 

@@ -1,19 +1,24 @@
 /** The mesh of a long run, and its events. Each event uses the commands that the documentation gives an operator. */
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { copyFileSync, renameSync } from "node:fs";
+import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { MembersView } from "../../api/members.ts";
 import type { StatusView } from "../../api/status.ts";
-import { run } from "../../host/run.ts";
 import { until } from "../lab/support/mesh-lab.ts";
+import { buildNextPackage, releases } from "../next-release/package.ts";
+import { releasedPackage } from "../package/built.ts";
 import { othersRemembered } from "../package/remembered.ts";
 import { defaultTimeoutMs, Host, type Site } from "./host.ts";
 import { Pings } from "./pings.ts";
 import { adminPlace, type EventKind, hostCount, steadyPlace } from "./plan.ts";
+import { Replicas } from "./replicas.ts";
 import { Underlay } from "./underlay.ts";
 import { Workload } from "./workload.ts";
 
 /** How long a disk stays full, or a path blocked. */
 const faultMs = 30_000;
+/** These events take a replica away without warning, so requests to the service may fail until the mesh has noticed. */
+const interruptions: readonly EventKind[] = ["downgrade", "reboot", "replacement", "ejection"];
 
 export class Mesh {
   /** By place. */
@@ -21,17 +26,18 @@ export class Mesh {
   /** The ids of the hosts that were ejected. */
   readonly formerHosts = new Set<string>();
   readonly workload: Workload;
+  readonly replicas: Replicas;
   readonly pings = new Pings();
   readonly #site: Site;
   readonly #underlay: Underlay;
   #hostsMade = 0;
-  #releases = 0;
 
   constructor(site: Site) {
     this.#site = site;
     this.#underlay = new Underlay(site.network);
     this.hosts = Array.from({ length: hostCount }, () => new Host(site, ++this.#hostsMade));
-    this.workload = new Workload(this.at(adminPlace), this.at(steadyPlace), this.#underlay, site.packages);
+    this.workload = new Workload(this.hosts, this.#underlay, site.packages);
+    this.replicas = new Replicas(this.at(steadyPlace));
   }
 
   at(place: number): Host {
@@ -39,10 +45,9 @@ export class Mesh {
   }
 
   async up(packageFile: string, say: (text: string) => void): Promise<void> {
-    const { directory } = this.#site;
-    await run("dpkg-deb", ["--raw-extract", packageFile, join(directory, "release")], { timeoutMs: defaultTimeoutMs });
-    await this.#release();
-    await this.#underlay.build(directory);
+    say("building the next release's package");
+    await this.#providePackages(packageFile);
+    await this.#underlay.build(this.#site.directory);
     say(`installing ${hostCount} hosts`);
     const installed = await Promise.allSettled(this.hosts.map((host) => host.install()));
     for (const result of installed) if (result.status === "rejected") throw result.reason;
@@ -51,13 +56,15 @@ export class Mesh {
       if (host === this.at(adminPlace)) await host.weave("launch", `--name=${host.name}`);
       else await this.#join(host);
       await host.attachContainer();
+      await this.replicas.startReplica(host);
     }
     // The first pings wait for the paths, and belong to no event.
     for (const [from, to] of this.#pairs())
       await from.machine.ok("ip", "netns", "exec", "app", "ping", "-c1", "-w100", to.address);
     for (const [from, to] of this.#pairs()) this.pings.start(from, to);
-    await this.recovered();
+    this.replicas.startClient();
     await this.workload.start();
+    await this.recovered();
   }
 
   /** Resolves when the mesh has recovered from it. */
@@ -65,16 +72,27 @@ export class Mesh {
     const host = this.at(place);
     const events = {
       upgrade: () => this.#upgrade(host),
+      downgrade: () => this.#downgrade(host),
       reboot: () => this.#reboot(host, () => host.shutDown()),
       replacement: () => this.#replace(place),
       ejection: () => this.#eject(host),
       "full disk": () => this.#fillDisk(host),
       "blocked path": () => this.#blockPath(host),
     };
+    this.checkRequests("before the event");
     host.touchedBy = kind;
     await events[kind]();
     await this.recovered();
+    if (interruptions.includes(kind)) this.replicas.takeFailures();
+    else this.checkRequests("during the event");
+    await this.replicas.editAllowlist(this.at(place));
     this.at(place).touchedBy = undefined;
+  }
+
+  /** @throws if a request to the service has failed since the previous check */
+  checkRequests(when: string): void {
+    const failures = this.replicas.takeFailures();
+    if (failures > 0) throw new Error(`${failures} requests to the service failed ${when}`);
   }
 
   /** After a failed event. The admin has the only key that admits hosts, so it is restarted and not replaced. */
@@ -85,28 +103,31 @@ export class Mesh {
       else await this.#replace(place);
       await this.recovered();
     } finally {
+      this.replicas.takeFailures();
       this.at(place).touchedBy = undefined;
     }
   }
 
-  /** Waits until every host is ready and connected to all others, all pings are answered, and all containers have their names. */
-  async recovered(): Promise<void> {
-    const sinceMs = performance.now();
-    let problem: string | undefined;
-    const isWell = async () => {
-      problem = await this.#problem(sinceMs).catch(String);
-      return problem === undefined;
-    };
-    await until(isWell, { what: "recovery", timeoutMs: defaultTimeoutMs, everyMs: 1_000 }).catch(() => {
-      throw new Error(`the mesh did not recover in ${defaultTimeoutMs / 1_000} s: ${problem}`);
-    });
+  /**
+   * Waits until every host is ready, runs its installed release and is connected to all others, all pings are answered,
+   * all containers have their names, and all replicas get requests and are listed.
+   */
+  recovered(): Promise<void> {
+    return awaitNoProblem("the mesh did not recover", (sinceMs) => this.#problem(sinceMs));
   }
 
   async #problem(sinceMs: number): Promise<string | undefined> {
     const silent = this.pings.silentSince(sinceMs);
     if (silent.length > 0) return `no answer to pings from ${silent.join(", ")}`;
+    const ofReplicas = await this.replicas.problem(sinceMs, this.hosts);
+    if (ofReplicas !== undefined) return ofReplicas;
+    const { members } = JSON.parse(await this.at(steadyPlace).weave("host", "ls", "--json")) as MembersView;
     for (const host of this.hosts) {
-      const { connections, ipam } = await statusOf(host);
+      const { connections, ipam, router } = await statusOf(host);
+      const { version, featureLevel } = releases[host.release];
+      if (router.version !== version) return `${host.name} runs ${router.version} instead of ${version}`;
+      const level = members.find(({ id }) => id === router.id)?.featureLevel;
+      if (level !== featureLevel) return `${host.name} announces feature level ${level} instead of ${featureLevel}`;
       const established = connections.filter(({ state }) => state === "established");
       if (established.length !== hostCount - 1) return `${host.name} has ${established.length} connections`;
       if (ipam.state !== "ready") return `${host.name}: ${ipam.detail}`;
@@ -117,18 +138,31 @@ export class Mesh {
     return undefined;
   }
 
+  /** A host that has the next release already installs it again. */
   async #upgrade(host: Host): Promise<void> {
-    await this.#release();
     await othersRemembered(async () => [await statusOf(host)]);
     const before = await statusOf(host);
-    await host.machine.ok("dpkg", "--install", "/packages/weave.deb");
+    await host.installPackage("next");
     await host.ready();
     if ((await statusOf(host)).router.pid === before.router.pid) throw new Error("the old router still runs");
+  }
+
+  /** A host that has the current release is upgraded first. */
+  async #downgrade(host: Host): Promise<void> {
+    if (host.release === "current") {
+      await this.#upgrade(host);
+      await this.recovered();
+    }
+    await host.weave("stop");
+    await host.installPackage("current");
+    await host.weave("launch");
+    await host.ready();
   }
 
   async #reboot(host: Host, switchOff: () => Promise<void>): Promise<void> {
     this.pings.stop((from) => from === host);
     await switchOff();
+    await this.#awaitFailover(host);
     await host.boot();
     await host.attachContainer();
     this.#movePings(host);
@@ -140,6 +174,7 @@ export class Mesh {
     this.pings.stop((from) => from === old);
     this.formerHosts.add(old.id);
     await old.destroy();
+    await this.#awaitFailover(old);
     // Status 4: after a failed event the host may not be a member.
     const { status, stderr } = await this.at(adminPlace).machine.exec("weave", "host", "rm", "--now", old.name);
     if (status !== 0 && status !== 4) throw new Error(`weave host rm --now ${old.name}: ${stderr}`);
@@ -147,9 +182,7 @@ export class Mesh {
     host.touchedBy = old.touchedBy;
     this.hosts[place] = host;
     await host.install();
-    await this.#join(host);
-    await host.attachContainer();
-    this.#movePings(host);
+    await this.#admit(host);
   }
 
   /** The host runs while it is ejected. Then it is reset, and joins as a new member. */
@@ -158,11 +191,10 @@ export class Mesh {
     await this.at(adminPlace).weave("host", "rm", host.id);
     const isCutOff = async () => this.pings.silentSince(performance.now() - 5_000).length >= 2 * (hostCount - 1);
     await until(isCutOff, { what: `all hosts to refuse ${host.name}`, timeoutMs: defaultTimeoutMs, everyMs: 500 });
+    await this.#awaitFailover(host);
     this.pings.stop((from) => from === host);
     await host.weave("reset", "--force");
-    await this.#join(host);
-    await host.attachContainer();
-    this.#movePings(host);
+    await this.#admit(host);
   }
 
   async #fillDisk(host: Host): Promise<void> {
@@ -197,14 +229,32 @@ export class Mesh {
     await awaitPath("direct");
   }
 
-  /** The same files as a newer version, in `/packages/weave.deb`. */
-  async #release(): Promise<void> {
-    const tree = join(this.#site.directory, "release");
-    const control = join(tree, "DEBIAN/control");
-    const text = readFileSync(control, "utf8");
-    writeFileSync(control, text.replace(/^(Version: [^+\n]*).*/m, `$1+${++this.#releases}`));
-    const file = join(this.#site.packages, "weave.deb");
-    await run("dpkg-deb", ["--root-owner-group", "-Znone", "--build", tree, file], { timeoutMs: defaultTimeoutMs });
+  /** Puts both releases where `Host.installPackage` finds them. */
+  async #providePackages(packageFile: string): Promise<void> {
+    const { packages } = this.#site;
+    const current = join(packages, basename(releasedPackage));
+    copyFileSync(packageFile, current);
+    renameSync(await buildNextPackage(current), join(packages, "next.deb"));
+    renameSync(current, join(packages, "current.deb"));
+  }
+
+  /** Adds a host to the running mesh. Its replica serves at once, but is listed only after the host has been approved. */
+  async #admit(host: Host): Promise<void> {
+    await this.#join(host);
+    await host.attachContainer();
+    this.#movePings(host);
+    await this.replicas.startReplica(host);
+    await awaitNoProblem(`the replica of ${host.name} was not in use and unlisted`, (sinceMs) =>
+      this.replicas.problem(sinceMs, this.hosts, this.#without(host)),
+    );
+    await this.workload.changeMeshFile();
+  }
+
+  /** Waits until the service and the discovery socket have only the other hosts' replicas. */
+  #awaitFailover(gone: Host): Promise<void> {
+    return awaitNoProblem(`the service did not fail over from ${gone.name}`, (sinceMs) =>
+      this.replicas.problem(sinceMs, this.#without(gone)),
+    );
   }
 
   async #join(host: Host): Promise<void> {
@@ -219,9 +269,29 @@ export class Mesh {
     for (const [from, to] of this.#pairs()) if (from === host || to === host) this.pings.start(from, to);
   }
 
+  #without(host: Host): readonly Host[] {
+    return this.hosts.filter((other) => other !== host);
+  }
+
   #pairs(): readonly (readonly [from: Host, to: Host])[] {
     return this.hosts.flatMap((from) => this.hosts.filter((to) => to !== from).map((to) => [from, to] as const));
   }
+}
+
+/** Polls `findProblem`, which gets the time of `performance.now()` at which the wait began. */
+async function awaitNoProblem(
+  failure: string,
+  findProblem: (sinceMs: number) => Promise<string | undefined>,
+): Promise<void> {
+  const sinceMs = performance.now();
+  let problem: string | undefined;
+  const isWell = async () => {
+    problem = await findProblem(sinceMs).catch(String);
+    return problem === undefined;
+  };
+  await until(isWell, { what: failure, timeoutMs: defaultTimeoutMs, everyMs: 1_000 }).catch(() => {
+    throw new Error(`${failure} in ${defaultTimeoutMs / 1_000} s: ${problem}`);
+  });
 }
 
 async function statusOf(host: Host): Promise<StatusView> {

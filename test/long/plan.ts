@@ -8,7 +8,15 @@ export const adminPlace = 0;
 export const steadyPlace = 1;
 
 /** Events in one simulated week, which takes an hour. */
-export const week = { upgrade: 8, reboot: 7, replacement: 3, ejection: 3, "full disk": 3, "blocked path": 3 } as const;
+export const week = {
+  upgrade: 8,
+  downgrade: 3,
+  reboot: 7,
+  replacement: 3,
+  ejection: 3,
+  "full disk": 3,
+  "blocked path": 3,
+} as const;
 export type EventKind = keyof typeof week;
 export const eventKinds = Object.keys(week) as readonly EventKind[];
 

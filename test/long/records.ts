@@ -51,7 +51,7 @@ export interface Sample {
 export interface Outcome {
   readonly type: "event";
   readonly atMs: number;
-  readonly kind: EventKind | "container" | "mesh file" | "last check";
+  readonly kind: EventKind | "container" | "allowlist" | "mesh file" | "last check";
   readonly host: string;
   /** Until the mesh had recovered. */
   readonly tookMs: number;

@@ -58,6 +58,7 @@ export async function playPlan({ mesh, plan, durationMs, out, record, say }: Run
     while (now() < atMs) {
       const place = containers++ % hostCount;
       await attempt("container", place, () => mesh.workload.runContainers(mesh.at(place)));
+      await attempt("allowlist", place, () => mesh.replicas.editAllowlist(mesh.at(place)));
       if (place === adminPlace) await attempt("mesh file", place, () => mesh.workload.changeMeshFile());
       await sleep(Math.max(0, Math.min(containerEveryMs, atMs - now())));
     }
@@ -76,6 +77,7 @@ export async function playPlan({ mesh, plan, durationMs, out, record, say }: Run
   await attempt("last check", steadyPlace, async () => {
     await mesh.recovered();
     await mesh.workload.checkWeb();
+    mesh.checkRequests("since the last event");
   });
   clearInterval(sampling);
   await sample();

@@ -6,15 +6,16 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { PlanView } from "../../api/plan.ts";
 import { tombstonesKept } from "../../gossip/tombstones.ts";
-import type { Host } from "./host.ts";
+import { type Host, serviceLabel } from "./host.ts";
+import { adminPlace, steadyPlace } from "./plan.ts";
+import { editedSite } from "./replicas.ts";
 import { siteAddress, type Underlay } from "./underlay.ts";
 
-/** Containers of one Compose service share their rows in the record of flows, so that record must stop growing. */
-const serviceLabel = "com.docker.compose.service";
 const selecting = (service: string) => ({ podSelector: { matchLabels: { [serviceLabel]: service } } });
 const networkPolicy = { apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy" };
 
 export class Workload {
+  readonly #hosts: readonly Host[];
   readonly #admin: Host;
   readonly #steady: Host;
   readonly #underlay: Underlay;
@@ -22,10 +23,11 @@ export class Workload {
   #containers = 0;
   #revisions = 0;
 
-  /** `packages` is the folder that the hosts see as `/packages`. */
-  constructor(admin: Host, steady: Host, underlay: Underlay, packages: string) {
-    this.#admin = admin;
-    this.#steady = steady;
+  /** `hosts` is the mesh's own list, which changes with each replacement. The hosts see `packages` as `/packages`. */
+  constructor(hosts: readonly Host[], underlay: Underlay, packages: string) {
+    this.#hosts = hosts;
+    this.#admin = hosts[adminPlace] as Host;
+    this.#steady = hosts[steadyPlace] as Host;
     this.#underlay = underlay;
     this.#packages = packages;
   }
@@ -75,7 +77,10 @@ export class Workload {
     await dockerRun(host, flags, build);
   }
 
-  /** Replaces the policy of `web` and its published ports, visits the ports, and tries a suggestion in a dry run. */
+  /**
+   * Replaces the policy of `web` and its published ports, visits the ports, and tries a suggestion in a dry run. The
+   * file also approves all current hosts for the steady host's discovery socket.
+   */
   async changeMeshFile(): Promise<void> {
     const revision = ++this.#revisions;
     const port = 10_000 + revision;
@@ -87,9 +92,15 @@ export class Workload {
       metadata: { name: `web-${revision}` },
       spec: { ...selecting("web"), ingress: [{ from, ports: [{ port: 80 }] }] },
     };
-    const hosts = Object.fromEntries(publishers.map(({ name }) => [name, { publish }]));
+    const approve = this.#hosts.filter((host) => host !== this.#steady).map(({ name }) => name);
+    const hosts = {
+      ...Object.fromEntries(approve.map((name) => [name, {}])),
+      [this.#admin.name]: { publish },
+      [this.#steady.name]: { publish, discovery: { weave: { approve } } },
+    };
+    const trust = this.#hosts.filter((host) => host !== this.#admin).map(({ name }) => `--trust=${name}`);
     writeFileSync(join(this.#packages, "mesh.yaml"), JSON.stringify({ version: 1, hosts, policies: [policy] }));
-    await this.#admin.weave("apply", "--prune", "-f", "/packages/mesh.yaml", "--trust", this.#steady.name);
+    await this.#admin.weave("apply", "--prune", "-f", "/packages/mesh.yaml", ...trust);
     await this.#steady.weave("apply", "--prune", "-f", "/packages/mesh.yaml");
     for (const { underlayAddress } of publishers)
       await this.#underlay.shell(`curl -fsS --noproxy '*' -m 30 --interface ${siteAddress} ${underlayAddress}:${port}`);
@@ -99,7 +110,9 @@ export class Workload {
     const { denied, stillDenied } = (JSON.parse(dryRun.stdout) as { connections: PlanView }).connections;
     // The policy of `web` admits one visitor's address, so its port is rightly closed in part.
     const closed = stillDenied.filter(({ partly }) => !partly);
-    const broken = [...denied, ...closed].filter(({ protocol }) => protocol !== "icmp");
+    // The replicas did reach the edited site, but their allowlists have denied it since.
+    const unexplained = closed.filter(({ from, to }) => !(from.name === "replica" && to.name === editedSite));
+    const broken = [...denied, ...unexplained].filter(({ protocol }) => protocol !== "icmp");
     if (broken.length > 0) throw new Error(`the suggested policies would refuse ${JSON.stringify(broken)}`);
   }
 }

@@ -21,6 +21,13 @@ export function installNextRelease(directory = join(root, "build/next-release"))
 
 /** Does the same for this tree with any edits. @throws if a file lacks the text that an edit replaces */
 export function installEdited(directory: string, changes: typeof edits): string {
+  copyEdited(directory, changes);
+  execFileSync("sh", [join(directory, "test/lab/support/bundle.sh"), process.execPath], { stdio: ["ignore", 2, 2] });
+  return join(directory, "build/bundle/weave");
+}
+
+/** Replaces `directory` with an edited copy of this tree's sources, which is ready to be bundled. */
+export function copyEdited(directory: string, changes: typeof edits): void {
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(join(directory, "build"), { recursive: true });
   const copy =
@@ -38,8 +45,6 @@ export function installEdited(directory: string, changes: typeof edits): string 
       text.replace(find, () => replace),
     );
   }
-  execFileSync("sh", [join(directory, "test/lab/support/bundle.sh"), process.execPath], { stdio: ["ignore", 2, 2] });
-  return join(directory, "build/bundle/weave");
 }
 
 if (import.meta.main) process.stdout.write(`${installNextRelease(process.argv[2])}\n`);
