@@ -4,12 +4,14 @@
  * two home routers. Each test builds on the ones before it, and after each disruption all earlier checks must hold
  * again without a command. The machines' logs stay in build/journey-logs.
  */
-import { globSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { afterAll, beforeAll, beforeEach, expect, test } from "vitest";
+import type { MembersView } from "../../../api/members.ts";
+import type { ServiceView } from "../../../api/services.ts";
 import type { StatusView } from "../../../api/status.ts";
 import { type Finding, isProblemFinding } from "../../../weave-cli/doctor/finding.ts";
-import { withVersion } from "../../package/built.ts";
+import { buildNextPackage, type Release, releases } from "../../next-release/package.ts";
+import { releasedPackage } from "../../package/built.ts";
 import { nameServer, repository } from "../../package/first-day/internet.ts";
 import { longBuild, root } from "../real-cluster/images.ts";
 import { K3sWorld, minute, serverAddress, soon } from "./k3s-world.ts";
@@ -17,6 +19,8 @@ import { K3sWorld, minute, serverAddress, soon } from "./k3s-world.ts";
 const k3s = new K3sWorld();
 const { on, world } = k3s;
 const hosts = ["server", "house", "cloud1", "cloud2"];
+/** These hosts run the replicas of the service `pool`. Its client is on `cloud2`, which has not approved `cloud1`. */
+const replicaHosts = ["cloud1", "house", "server"];
 const long = { timeout: 20 * minute };
 
 const meshFile = `version: 1
@@ -43,6 +47,9 @@ networks:
 beforeAll(() => k3s.build(hosts), longBuild.timeoutMs);
 afterAll(() => k3s.end(join(root, "build/journey-logs")), 10 * minute);
 
+/** The address of `pool` when it was created. The client must be able to use it for the whole journey. */
+let poolAddress = "";
+
 let hasFailed = false;
 beforeEach(({ skip, onTestFailed }) => {
   skip(hasFailed);
@@ -60,6 +67,7 @@ function type(...lines: readonly string[]): Promise<void> {
 const write = (host: string, file: string, text: string) => on(host, `cat >${file} <<'END'\n${text}\nEND`);
 const install = (host: string) => on(host, `curl -fsSL ${repository}/releases/latest/download/install.sh | sh`);
 const statusOf = async (host: string) => JSON.parse(await on(host, "weave status --json")) as StatusView;
+const distinctLines = (text: string) => [...new Set(text.match(/.+/g))].toSorted();
 const download = `wget -T 5 -qO- ${repository}/printer/`;
 const callSite = "sh -c '(echo GET /; sleep 1) | nc -w 3 site.weave.internal 80'";
 
@@ -91,6 +99,33 @@ async function expectJobIsLimited(host: string): Promise<void> {
   await expectRefusal(host, `${newJob} wget -T 2 -qO- ${nameServer}`, "Connection refused");
 }
 
+/** Tries once by name and once by address. The exit status is 0 only if `wget` has run and failed both times. */
+async function expectAgentCannotDownload(): Promise<void> {
+  await on("cloud2", `docker exec agent sh -c '! ${download} && ! wget -T 2 -qO- ${nameServer}/printer/'`);
+}
+
+/** The label of `agent` says the opposite, so this holds only while the edits do. */
+async function expectEditsHold(): Promise<void> {
+  await expectOutput("cloud2", `docker exec agent ${download}`, "Printer ready");
+  await expectRefusal("cloud2", "docker exec agent nslookup www.example.com", "NXDOMAIN");
+}
+
+/** Six requests in a row succeed, and reach the replicas on exactly these hosts. */
+function expectPoolAnswers(from: readonly string[]): Promise<void> {
+  const requests = `for i in 1 2 3 4 5 6; do wget -T 5 -qO- ${poolAddress}; done`;
+  return soon(async () => {
+    expect((await on("cloud2", "docker exec client nslookup -type=a pool")).split(/\s+/)).toContain(poolAddress);
+    expect(distinctLines(await on("cloud2", `docker exec client sh -ec '${requests}'`))).toEqual(from);
+  }, 3 * minute);
+}
+
+/** Docker's own client lists the replicas of exactly these hosts through the discovery socket. */
+function expectDiscovered(from: readonly string[]): Promise<void> {
+  const list = "docker -H unix:///run/weave/discovery/weave/docker.sock ps --format '{{.Names}}'";
+  const names = from.map((host) => `replica@${host}`);
+  return soon(async () => expect(distinctLines(await on("cloud2", list))).toEqual(names), 3 * minute);
+}
+
 async function expectPortIsPublished(): Promise<void> {
   const visit = () => world.internet.shell("internet", `curl -sS --noproxy '*' -m 3 ${serverAddress}:8080`);
   await soon(async () => expect(await visit()).toContain("nginx"), 3 * minute);
@@ -110,6 +145,9 @@ async function expectEverything(): Promise<void> {
   await expectClusterWorks();
   await expectRefusal("server", `kubectl exec other -- ${callSite}`, "timed out");
   for (const host of ["server", "cloud2"]) await expectJobIsLimited(host);
+  await expectEditsHold();
+  await expectPoolAnswers(replicaHosts);
+  await expectDiscovered(["house", "server"]);
   for (const host of hosts) {
     await soon(async () => {
       const difference = JSON.parse(await on(host, "weave diff -f mesh.yaml --json"));
@@ -146,9 +184,30 @@ async function addCluster(inviteFlags = ""): Promise<void> {
   await on("server", "kubectl expose pod api --port=80");
 }
 
+/** Starts a container that Docker restarts after a reboot. */
+function start(host: string, name: string, flags: string, command = "sleep inf"): Promise<string> {
+  const common = `--name ${name} -l app=${name} --network weave --restart unless-stopped --stop-timeout 1`;
+  return on(host, `docker run -d ${common} ${flags} busybox ${command}`);
+}
+
 function startJob(host: string): Promise<string> {
-  const flags = "--restart unless-stopped --stop-timeout 1 -l app=job -l weave.egress=downloads.example.net";
-  return on(host, `docker run -d --name job --network weave ${flags} busybox sleep inf`);
+  return start(host, "job", "-l weave.egress=downloads.example.net");
+}
+
+/** A replica answers with its host's name. */
+function startReplica(host: string): Promise<string> {
+  const serve = `sh -c 'echo ${host} >/tmp/index.html; exec httpd -f -h /tmp'`;
+  return start(host, "replica", "-l weave.service=pool -l weave.share-labels=true", serve);
+}
+
+/** The host's router runs this release, and the admin knows its feature level. */
+async function expectRelease(host: string, release: Release): Promise<void> {
+  const { router } = await statusOf(host);
+  await soon(async () => {
+    const { members } = JSON.parse(await on("house", "weave host ls --json")) as MembersView;
+    const featureLevel = members.find(({ id }) => id === router.id)?.featureLevel;
+    expect({ version: router.version, featureLevel }, host).toEqual(releases[release]);
+  }, minute);
 }
 
 test("a home and two clouds form a mesh, and apply one file", long, async () => {
@@ -187,6 +246,37 @@ test("a build job reaches only its site, also beside k3s", long, async () => {
   }
 });
 
+test("an allowlist is edited while its container runs", long, async () => {
+  await start("cloud2", "agent", "-l weave.egress=www.example.com");
+  await expectOutput("cloud2", "docker exec agent nslookup -type=a www.example.com", serverAddress);
+  await expectAgentCannotDownload();
+  await on("cloud2", "weave egress add agent downloads.example.net:80");
+  expect(await on("cloud2", `docker exec agent ${download}`)).toContain("Printer ready");
+  await on("cloud2", "weave egress rm agent downloads.example.net:80");
+  await expectAgentCannotDownload();
+  await on("cloud2", "weave egress add agent downloads.example.net:80 && weave egress rm agent www.example.com");
+  await expectEditsHold();
+});
+
+test(
+  "one service address leads to replicas at all sites, and discovery lists those of approved hosts",
+  long,
+  async () => {
+    for (const host of replicaHosts) await startReplica(host);
+    await start("cloud2", "client", "--dns 169.254.67.83");
+    poolAddress = await soon(async () => {
+      const { address } = JSON.parse(await on("cloud2", "weave service show pool --json")) as ServiceView;
+      expect(address).toMatch(/^247\.67\./);
+      return String(address);
+    });
+    await expectPoolAnswers(replicaHosts);
+    await on("cloud2", "weave discovery add weave");
+    await expectDiscovered([]);
+    await on("cloud2", "weave discovery approve house weave && weave discovery approve server weave");
+    await expectDiscovered(["house", "server"]);
+  },
+);
+
 test("the suggested policies permit what was seen and refuse the rest, and go into the file", long, async () => {
   await type(
     "house# weave policy suggest shop >shop.yaml",
@@ -204,6 +294,7 @@ test("the shop and its port move to the home's second uplink, and back", long, a
   await expectShopWorks();
   await expectPortIsPublished();
   await expectClusterWorks();
+  await expectPoolAnswers(replicaHosts);
   await expectOutput("house", "weave status", "eth0 dead, eth1 in use");
   await world.internet.shell("home", "sysctl -qw net.ipv4.ip_forward=1");
   await expectOutput("house", "weave status", "eth0 in use");
@@ -222,6 +313,8 @@ test("without the server the other hosts go on, also after a reboot", long, asyn
   await expectShopWorks();
   await expectPolicyHolds();
   await expectJobIsLimited("cloud2");
+  await expectPoolAnswers(["cloud1", "house"]);
+  await expectDiscovered(["house"]);
 });
 
 test("a new server gets the port from the file, and a new cluster the old one's permissions", long, async () => {
@@ -232,23 +325,44 @@ test("a new server gets the port from the file, and a new cluster the old one's 
   await type("house# weave apply -f mesh.yaml --trust server", "server# weave apply -f mesh.yaml");
   await addCluster("--replace");
   await startJob("server");
+  await startReplica("server");
+  // The approval was for the old server's key.
+  await expectPoolAnswers(replicaHosts);
+  await expectDiscovered(["house"]);
+  await on("cloud2", "weave discovery approve server weave");
   await expectEverything();
 });
 
-test("an upgrade of all hosts keeps a connection open, and the record of flows", long, async () => {
-  const [deb = ""] = globSync(join(world.packages, "weave_*.deb"));
-  await withVersion(deb, "99.0.0");
+test("an upgrade to the next release keeps connections, the service and the record of flows", long, async () => {
+  const next = basename(await buildNextPackage(join(world.packages, basename(releasedPackage))));
   // Only the stored record can name this container afterwards: the kernel's counters have just its address.
   await on("cloud1", `docker run --rm --name once --network weave busybox ${download}`);
   const queries = "while [ ! -e /tmp/stop ]; do echo PING; sleep 0.2; done; echo ECHO survived; sleep 3";
   await on("house", `docker exec -d shop-site-1 sh -c '(${queries}) | nc db 6379 >/tmp/replies'`);
+  const requests = `until [ -e /tmp/stop ]; do wget -T 30 -qO- ${poolAddress} || echo failed; sleep 0.2; done`;
+  await on("cloud2", `docker exec -d client sh -c '(${requests}; echo done) >/tmp/answers'`);
   for (const host of hosts) {
-    const before = await statusOf(host);
-    await on(host, "apt-get install -y /packages/weave_99.0.0_*.deb && weave status --wait 60s");
-    expect((await statusOf(host)).router.pid).not.toBe(before.router.pid);
+    await on(host, `apt-get install -y /packages/${next} && weave status --wait 60s`);
+    await expectRelease(host, "next");
+    await expectDiscovered(["house", "server"]);
   }
   await on("server", "weave cluster k3s");
   await expectOutput("house", "docker exec shop-site-1 sh -c ': >/tmp/stop; busybox cat /tmp/replies'", "survived");
+  const stopRequests = "docker exec client sh -c ': >/tmp/stop; busybox cat /tmp/answers'";
+  await expectOutput("cloud2", stopRequests, "done");
+  expect(distinctLines(await on("cloud2", stopRequests))).toEqual([...replicaHosts, "done"].toSorted());
+  expect(await on("cloud1", "weave flows --since 7d")).toMatch(/^once .*downloads.example.net/m);
+  await expectEverything();
+});
+
+test("a downgrade of all hosts keeps the state that the next release has written", long, async () => {
+  const downgrade = `apt-get install -y --allow-downgrades /packages/${releasedPackage}`;
+  for (const host of hosts) {
+    await on(host, `weave stop && ${downgrade} && weave launch && weave status --wait 60s`);
+    await expectRelease(host, "current");
+    await expectPoolAnswers(replicaHosts);
+  }
+  await on("server", "weave cluster k3s");
   expect(await on("cloud1", "weave flows --since 7d")).toMatch(/^once .*downloads.example.net/m);
   await expectEverything();
 });
