@@ -16,8 +16,10 @@ export interface Usage {
   readonly writeAheadKb: number;
   /** `/var/log/weave`. */
   readonly logKb: number;
-  /** Files and folders in `/run/weave`. */
+  /** Files and folders in `/run/weave`, apart from `pageFiles`. */
   readonly runFiles: number;
+  /** The files in `/run/weave` that hold a page of a host's record of containers, or the tombstone of such a page. */
+  readonly pageFiles: number;
   /** Interfaces, routes and routing rules. */
   readonly routes: number;
   /** All nftables objects but sets and maps: rules, chains, counters and tables. */

@@ -14,6 +14,7 @@ const level: Usage = {
   writeAheadKb: 4_000,
   logKb: 20,
   runFiles: 20,
+  pageFiles: 15,
   routes: 50,
   rules: 700,
   sets: 100,
@@ -47,6 +48,11 @@ const leaks = [
 
 test.each(leaks)("a run fails if %s grows by %d a minute", (resource, perMinute, title) => {
   expect(failuresWith(resource, (minute) => minute * perMinute)).toEqual([expect.stringMatching(`^${title}.*: grew`)]);
+});
+
+test("a run fails if there are more pages than the current hosts can have", () => {
+  expect(failuresWith("pageFiles", (minute) => minute * 5)).toEqual([]);
+  expect(failuresWith("pageFiles", (minute) => minute * 6)).toEqual([expect.stringMatching(/^pages of.*limit 320/)]);
 });
 
 test.each(leaks)("a run passes if %s grows only in the first quarter", (resource, perMinute) => {

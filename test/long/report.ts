@@ -1,7 +1,8 @@
 /** The tables and the verdict of a long run. */
+import { pagesMin } from "../../features/containers/record-entry.ts";
 import { tombstonesKept } from "../../gossip/tombstones.ts";
 import { summaryOf } from "../bench/statistics.ts";
-import { eventKinds, steadyPlace } from "./plan.ts";
+import { eventKinds, hostCount, steadyPlace } from "./plan.ts";
 import type { Cause, Outcome, Records, Sample, Usage } from "./records.ts";
 
 interface Resource {
@@ -12,6 +13,8 @@ interface Resource {
   /** The rise on the steady host, from the second quarter of the run to the last, that counts as growth. */
   readonly rise: number;
 }
+
+const pagesOfMesh = hostCount * pagesMin;
 
 const resources: readonly Resource[] = [
   { title: "router memory, MB", of: ({ routerKb }) => routerKb / 1_024, limit: 250, rise: 8 },
@@ -24,6 +27,8 @@ const resources: readonly Resource[] = [
   { title: "open files", of: ({ descriptors }) => descriptors, limit: 500, rise: 4 },
   // Each shared value has a file. The workload creates all tombstones that an admin keeps before the first sample.
   { title: "files in /run/weave", of: ({ runFiles }) => runFiles, limit: 100 + tombstonesKept, rise: 4 },
+  // Grows until each host's containers have used all of its pages, which takes hours. Former hosts' pages must go.
+  { title: "pages of hosts' records", of: ({ pageFiles }) => pageFiles, limit: pagesOfMesh, rise: pagesOfMesh },
   { title: "interfaces and routes", of: ({ routes }) => routes, limit: 200, rise: 4 },
   { title: "nftables rules and chains", of: ({ rules }) => rules, limit: 1_500, rise: 4 },
   { title: "nftables sets", of: ({ sets }) => sets, limit: 300, rise: 4 },

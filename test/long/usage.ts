@@ -8,6 +8,7 @@ const measure = `router=$(cat /run/weave/router.pid)
 datapath=$(grep -lsx weave-datapath /proc/[0-9]*/comm | cut -d/ -f3)
 memory() { awk '/^RssAnon/ { print $2 }' /proc/$1/status; }
 size() { du -sk "$@" | cut -f1; }
+pages=$(grep -rlasE '[0-9a-f]{64}/endpoints/[0-9]' /run/weave/values | wc -l)
 cat <<END
 {
   "routerPid": $router, "datapathPid": $datapath,
@@ -16,7 +17,7 @@ cat <<END
   "stateKb": $(size --exclude=weave.db-wal /var/lib/weave),
   "writeAheadKb": $(size /var/lib/weave/weave.db-wal),
   "logKb": $(size /var/log/weave),
-  "runFiles": $(find /run/weave | wc -l),
+  "runFiles": $(($(find /run/weave | wc -l) - pages)), "pageFiles": $pages,
   "routes": $({ ip -o link; ip route show table all; ip rule; } | grep -vc expires),
   "ruleset": $(nft --json list ruleset),
   "record": $(curl -fsS -m 60 --unix-socket /run/weave/weave.sock http://weave/v1/flows/week)
