@@ -192,7 +192,7 @@ describe("the view", () => {
     ]);
     const view = new MeshNetworks(hosts, self, everyHost);
     expect(view.conflictsOf(view.named("db")!)).toEqual([
-      expect.stringContaining("10.33.0.0/20 here and 10.34.0.0/20 on another host"),
+      expect.stringContaining("10.33.0.0/20 on this host but 10.34.0.0/20 on another host"),
       expect.stringContaining(`db and ${twin} have the same number`),
       expect.stringContaining(`db and ${twin} overlap`),
     ]);
