@@ -149,7 +149,7 @@ function checkInMesh(snapshot: Snapshot, hop: Hop, direction: Direction, subject
     const selecting = relation.from ? policiesOn(direction, relation.from, objects) : [];
     const refuses = ({ tier, egress = [] }: Policy) =>
       tier === "NetworkPolicy" || egress.some(({ action }) => action === "Deny");
-    const sentence = `a policy restricts ${subject.name}, so it cannot use an address range in --allow-address`;
+    const sentence = `${subject.name} cannot use an address range in --allow-address, because a policy restricts that container`;
     return selecting.some(refuses)
       ? [denied("policy_egress", host, sentence, "Allow individual addresses instead")]
       : [];

@@ -11,7 +11,7 @@ export function describeIpam({
   preparedWait,
   mesh,
 }: Pick<RouterStatus, "ipam" | "founding" | "preparedWait" | "mesh">): string {
-  if (mesh.fenced) return "this host cannot allocate addresses while another host has its identity";
+  if (mesh.fenced) return "this host cannot allocate addresses while another host is using the same identity";
   if (preparedWait) return preparedWaitText(preparedWait);
   if (founding?.isLost) return lostRingText(founding.missing);
   const refusal = joinRefusalOf({ ipam, mesh });

@@ -51,7 +51,7 @@ test("ls counts the containers of other hosts, and points out a misspelt selecto
   expect(text).toMatch(/^shop\/db +egress, ingress +2 to 3 \(1 offline\) +0 +0$/m);
   expect(text).toContain("! shop/db: 1 container with hidden label values");
   expect(text).toContain("! shop/db ingress 1: no container matches teir=web in namespace shop");
-  expect(text).toContain("as they were last announced: h3");
+  expect(text).toContain("last known containers of these offline hosts: h3");
 });
 
 test("show prints the rules with their containers", () => {

@@ -250,7 +250,7 @@ export function addCommands(program: Command): void {
     usage: "reset",
     summary: "Leave the mesh and delete all weave state on this host",
     details:
-      "Deletes this host's identity, its stored options and the Docker networks that use weave. Another host takes over its addresses, and its containers lose their mesh interfaces. The router no longer starts at boot.",
+      "Deletes this host's identity, its stored options and the Docker networks that use weave. Containers on this host lose their mesh interfaces, and another host takes over this host's address ranges. The router no longer starts at boot.",
     examples: [
       ["reset", "fails with an explanation if the host has containers or is an admin"],
       ["reset --force", ""],

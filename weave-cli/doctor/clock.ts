@@ -24,7 +24,7 @@ const clockMatters =
  */
 export function ownClockFinding(unixMs: number): Finding {
   const year = new Date(unixMs).getUTCFullYear();
-  if (year >= yearLeast) return okFinding("clock", `this host's clock shows a plausible year, ${year}`);
+  if (year >= yearLeast) return okFinding("clock", `the year on this host's clock (${year}) looks correct`);
   const next = "timedatectl set-ntp true (without a time server, set the time with timedatectl set-time)";
   return warn("clock", `this host's clock shows the year ${year}`, clockMatters, next);
 }

@@ -100,7 +100,7 @@ async function applyMeshFile(client: WeaveClient, file: ReadFile, options: Optio
   const hosts = plan.untrusted.map(({ name }) => name).join(", ");
   throw cliError(
     "HOST_NOT_TRUSTED",
-    `the key of ${hosts} is not trusted yet. The file was applied, except for the withheld grants`,
+    `the key of ${hosts} is not trusted yet. The file was applied, but the grants that depend on that key were skipped`,
     {
       hosts,
     },

@@ -83,7 +83,7 @@ function selectionNotes({ policies, meshPolicies = [], offlineHosts = [] }: Poli
     return count === 0 ? `${place}: no container matches ${selector}` : [];
   });
   if (all.length > 0 && offlineHosts.length > 0)
-    notes.push(`containers on offline hosts are counted as they were last announced: ${offlineHosts.join(", ")}`);
+    notes.push(`using the last known containers of these offline hosts: ${offlineHosts.join(", ")}`);
   return notes.map((note) => `  ! ${note}`);
 }
 
