@@ -16,13 +16,23 @@ async function remove(name: string) {
 
 async function run(names: readonly string[], json = false) {
   const spies = [process.stdout, process.stderr].map((stream) => vi.spyOn(stream, "write").mockReturnValue(true));
-  const thrown = await removeAndPrint(names, { json }, remove, (name) => `there is no ${name}`).catch(String);
+  const thrown = await removeAndPrint(
+    names,
+    { json },
+    remove,
+    (name) => `removed ${name}`,
+    (name) => `there is no ${name}`,
+  ).catch(String);
   const [stdout = "", stderr = ""] = spies.map((spy) => spy.mock.calls.map(([text]) => String(text)).join(""));
   return { stdout, stderr, thrown, status: process.exitCode };
 }
 
 test("a name that is already gone is not an error", async () => {
-  expect(await run(["db", "gone"])).toEqual({ stdout: "there is no gone\n", stderr: "" });
+  expect(await run(["db", "gone"])).toEqual({ stdout: "removed db\nthere is no gone\n", stderr: "" });
+});
+
+test("a removal is reported even if another name fails", async () => {
+  expect(await run(["typo", "db"])).toMatchObject({ stdout: "removed db\n", status: 4 });
 });
 
 test("every name is tried, every failure is reported, and --json prints one document", async () => {

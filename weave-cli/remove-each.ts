@@ -41,12 +41,15 @@ export async function removeEach(names: readonly string[], options: OutputOption
   return { changed: removed.length > 0, removed, absent, failed };
 }
 
-/** Like `removeEach`, and prints the result. The text has a line for each name that had nothing to remove. */
+/** Like `removeEach`, and prints the result. The text has a line for each name that did not fail. */
 export async function removeAndPrint(
   names: readonly string[],
   options: OutputOptions,
   remove: Remove,
+  removedText: (name: string) => string,
   absentText: (name: string) => string,
 ): Promise<void> {
-  print(options, await removeEach(names, options, remove), ({ absent }) => absent.map(absentText).join("\n"));
+  print(options, await removeEach(names, options, remove), ({ removed, absent }) =>
+    [...removed.map(removedText), ...absent.map(absentText)].join("\n"),
+  );
 }

@@ -30,6 +30,7 @@ export async function remove(networks: readonly string[], options: OutputOptions
     networks,
     options,
     (network) => client.call("DELETE /v1/discovery/{network}", { network }),
+    (network) => `stopped serving ${network}`,
     (network) => `this host does not serve ${network}; run weave discovery ls to list the networks that it serves`,
   );
 }

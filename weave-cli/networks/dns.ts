@@ -56,6 +56,8 @@ export async function remove(
     options,
     (name) => client.call("DELETE /v1/names", { name, container, addresses: address }),
     (name) =>
+      `removed ${address ? `${address.join(", ")} from ` : ""}DNS name ${name}${container ? ` for container ${container}` : ""}`,
+    (name) =>
       `no matching record for ${name} was added on this host; run weave dns ls to see which host added each name`,
   );
 }

@@ -22,6 +22,7 @@ export async function remove(ports: readonly string[], options: OutputOptions): 
     ports,
     options,
     (port) => client.call("DELETE /v1/lan-ports/{port}", { port }),
+    (port) => `removed LAN port ${port}`,
     (port) => `${port} is not a LAN port; run weave lan ls to list LAN ports`,
   );
 }

@@ -37,6 +37,7 @@ export async function remove(names: readonly string[], options: Options): Promis
     names,
     options,
     (name) => client.call("DELETE /v1/networks/{name}", { name }),
+    (name) => `removed network ${name}`,
     (name) => `network ${name} does not exist; run weave network ls to list networks`,
   );
 }

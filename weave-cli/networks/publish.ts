@@ -26,6 +26,7 @@ export async function remove(ranges: readonly string[], options: Options): Promi
     ranges,
     options,
     (ports) => client.call("DELETE /v1/published", { ports }),
+    (ports) => `stopped publishing ${ports}`,
     (ports) => `this host does not publish ${ports}; run weave publish ls to list published ports`,
   );
 }

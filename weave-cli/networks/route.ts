@@ -32,6 +32,7 @@ export async function remove(networks: readonly string[], options: OutputOptions
     networks,
     options,
     (network) => client.call("DELETE /v1/routes", { network }),
+    (network) => `removed route ${network}`,
     (network) => `this host does not announce ${network}; run weave route ls to list routes`,
   );
 }
