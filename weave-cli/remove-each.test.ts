@@ -1,7 +1,7 @@
 /** What an `rm` command prints, and its exit status, when some of its names fail. */
 import { afterEach, expect, test, vi } from "vitest";
 import { WeaveError } from "../base/error.ts";
-import { removeAndPrint } from "./remove-each.ts";
+import { allOrNothing, removeAndPrint } from "./remove-each.ts";
 
 afterEach(() => {
   vi.restoreAllMocks();
@@ -48,4 +48,13 @@ test("if every name fails, there is no result, and a repeated error appears once
     stderr: "weave: unknown network typo (NETWORK_UNKNOWN)\n",
     thrown: expect.stringContaining("no router answers"),
   });
+});
+
+test("a single change to several names says that a wrong name has prevented all of it", async () => {
+  const failing = (code: string) => () => Promise.reject(new WeaveError(code, "the reason"));
+  await expect(allOrNothing(["h1", "typo"], failing("PEER_UNKNOWN"))).rejects.toThrow(
+    "nothing was changed: the reason",
+  );
+  // After a timeout, the change may have been made.
+  await expect(allOrNothing(["h1", "h2"], failing("API_TIMEOUT"))).rejects.toThrow(/^the reason$/);
 });

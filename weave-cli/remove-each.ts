@@ -53,3 +53,18 @@ export async function removeAndPrint(
     [...removed.map(removedText), ...absent.map(absentText)].join("\n"),
   );
 }
+
+const wrongNameCodes = ["PEER_UNKNOWN", "PEER_AMBIGUOUS", "ALLOWLIST_UNKNOWN"];
+
+/**
+ * Runs `change`, which applies to all of `names` or to none. If one of several names is wrong, the error says that the
+ * others were not changed either.
+ */
+export async function allOrNothing<T>(names: readonly string[], change: () => T | Promise<T>): Promise<T> {
+  try {
+    return await change();
+  } catch (error) {
+    if (names.length < 2 || !(error instanceof WeaveError) || !wrongNameCodes.includes(error.code)) throw error;
+    throw new WeaveError(error.code, `nothing was changed: ${error.message}`, error.facts);
+  }
+}

@@ -5,6 +5,7 @@ import { apiError } from "../../api/error.ts";
 import { abridged } from "../../base/lists.ts";
 import type { WaitOptions } from "../enforcement.ts";
 import { note, print, withProgress } from "../output.ts";
+import { allOrNothing } from "../remove-each.ts";
 import { table } from "../render.ts";
 import { editMeshList } from "./mesh-egress.ts";
 
@@ -66,11 +67,11 @@ async function edit(verb: "add" | "rm", words: readonly string[], options: Optio
       `specify a container or a network, and at least one entry, as in: weave egress ${verb} ${network === undefined ? (container ?? "CONTAINER") : `--network ${network}`} api.example.com:443`,
     );
   const change = verb === "add" ? { add: entries } : { remove: entries };
-  if (mesh && network !== undefined) return editMeshList(network, change, options);
+  if (mesh && network !== undefined) return allOrNothing(entries, () => editMeshList(network, change, options));
   const request = { container, network, ...change };
   const edited = await withProgress(
     "applying the allowlist",
-    new WeaveClient().call("POST /v1/allowlists/edit", request),
+    allOrNothing(entries, () => new WeaveClient().call("POST /v1/allowlists/edit", request)),
   );
   const [done, preposition] = verb === "add" ? ["added", "to"] : ["removed", "from"];
   print({ json }, edited, ({ changed }) =>

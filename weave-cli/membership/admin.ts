@@ -8,6 +8,7 @@ import type { MembersView } from "../../api/members.ts";
 import { recoveryPhraseFile } from "../../api/paths.ts";
 import { printEnforced } from "../enforcement.ts";
 import { note, type OutputOptions, print } from "../output.ts";
+import { allOrNothing } from "../remove-each.ts";
 import { readSettings, storedValue, storeSettings, withChanges } from "../service/stored-settings.ts";
 import { warnIfAdminNode } from "./cluster.ts";
 import {
@@ -50,7 +51,7 @@ async function assertIsThisHost(client: WeaveClient, host: string): Promise<void
 export async function remove(hosts: readonly string[], options: PhraseOptions): Promise<void> {
   const client = new WeaveClient();
   const wasAdmin = (await client.call("GET /v1/members")).admin;
-  const result = await becomeAdmin(client, hosts, options);
+  const result = await allOrNothing(hosts, () => becomeAdmin(client, hosts, options));
   const outcome = `demoted ${hosts.join(" ")}; this host is ${wasAdmin ? "an admin" : "now an admin"}`;
   const render = (members: MembersView) => `${outcome}\n\n${membersText(members)}\n\n${reviewAdvice}\n`;
   await printEnforced(client, options, { kinds: ["members"], except: hosts }, result, render);

@@ -12,6 +12,7 @@ import { formatTarget, parseTarget } from "../../base/dial-target.ts";
 import { WeaveError } from "../../base/error.ts";
 import { cliError } from "../error.ts";
 import { note, print } from "../output.ts";
+import { allOrNothing } from "../remove-each.ts";
 import { readSettings, storeSettings, withChanges } from "../service/stored-settings.ts";
 import { failureText } from "../status/connection-problems.ts";
 
@@ -97,7 +98,7 @@ function refusal(refused: readonly ConnectionView[], { router, ipam }: StatusVie
 export async function forget(peers: readonly string[], options: { readonly json?: boolean }): Promise<void> {
   const client = new WeaveClient();
   const status = await client.call("GET /v1/status");
-  const targets = peers.flatMap((peer) => targetsOf(peer, status));
+  const targets = await allOrNothing(peers, () => peers.flatMap((peer) => targetsOf(peer, status)));
   const done = await client.call("POST /v1/forget", { targets });
   keepStoredPeers((peer) => !targets.includes(peer));
   print(options, done, ({ changed }) =>

@@ -10,6 +10,7 @@ import { ownNetworksText, unacceptedGrant, usableNetworks } from "../../api/netw
 import { escapeControls } from "../../base/printable.ts";
 import { printEnforced, type WaitOptions } from "../enforcement.ts";
 import { note, type OutputOptions, print } from "../output.ts";
+import { removeEach } from "../remove-each.ts";
 import { type EjectOptions, eject, membersText, waitingText } from "./members.ts";
 
 export async function list({ json = false }: { readonly json?: boolean }): Promise<void> {
@@ -124,14 +125,16 @@ export async function remove(hosts: readonly string[], options: EjectOptions): P
   noteLostRoutes(await client.call("GET /v1/members"), routes);
 }
 
-export async function readmit(peers: readonly string[], options: OutputOptions): Promise<void> {
+export async function readmit(hosts: readonly string[], options: OutputOptions): Promise<void> {
   const client = new WeaveClient();
-  let changed = false;
-  for (const peer of peers) {
-    const answer = await client.call("POST /v1/members/admit", { peer });
-    changed ||= answer.changed;
-  }
-  print(options, { changed, peers }, () => `${peers.join(" ")} can connect again`);
+  const admit = (peer: string) => client.call("POST /v1/members/admit", { peer });
+  const { changed, removed: readmitted, absent: members } = await removeEach(hosts, options, admit);
+  print(options, { changed, peers: [...readmitted, ...members] }, () =>
+    [
+      ...readmitted.map((host) => `${host} can connect again`),
+      ...members.map((host) => `nothing to readmit: ${host} is already a member`),
+    ].join("\n"),
+  );
 }
 
 /** Tells the user which routes have lost their gateway. `routes` is the list from before the hosts were removed. */

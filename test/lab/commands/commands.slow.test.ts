@@ -307,6 +307,7 @@ describe("connect and forget", () => {
     expect(await targets()).toEqual(["h2"]);
     await fails(2, "CONFIG_INVALID", "connect", "no host!");
     expect(await fails(4, "PEER_UNKNOWN", "forget", "h9")).toContain("no host or target is named h9");
+    expect(await fails(4, "PEER_UNKNOWN", "forget", "10.0.0.77", "h9")).toContain("nothing was changed");
   });
 });
 

@@ -79,7 +79,7 @@ const rows: readonly Row[] = [
   ["h1", "host confine office weave", ["host confine office typo", 4]],
   ["h1", "host unconfine office", ["host unconfine h9", 4]],
   ["h1", "host rm office", ["host rm ofice", 4]],
-  ["h1", "host readmit office"],
+  ["h1", "host readmit office", ["host readmit h9 office", 4]],
   ["h2", "admin add --phrase-file phrase", ["admin add h1 --phrase-file phrase", 2]],
   ["h1", "admin rm office --phrase-file phrase", ["admin rm h9 --phrase-file phrase", 4]],
   ["h2", "stop"],
