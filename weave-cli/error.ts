@@ -29,6 +29,8 @@ export const cliErrors = {
   POLICY_UNKNOWN: "unknown",
   /** Policies in several namespaces have the given name. Facts: policy. */
   POLICY_AMBIGUOUS: "refused",
+  /** A DNS name still resolves after `weave dns rm`, because it has another owner. Facts: name. */
+  NAME_STILL_EXISTS: "refused",
   /** The DNS server of this host does not run or has no address. */
   NAMES_NOT_SERVED: "unavailable",
   /** The map's page cannot be built. */

@@ -45,6 +45,7 @@ export function addCommands(program: Command): void {
     summary: "Remove DNS names that this host added",
     details:
       "Removes names that were added on this host with weave dns add or weave attach --name NAME. To remove a name that was assigned to a container automatically or by a label, use --container.",
+    statuses: { 5: "the name still resolves, because it also belongs to a container, a service or another host" },
     examples: [
       ["dns rm www", ""],
       ["dns rm www --container web", "other containers keep the name"],

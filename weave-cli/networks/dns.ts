@@ -13,6 +13,7 @@ import { cliError } from "../error.ts";
 import { note, print } from "../output.ts";
 import { removeAndPrint } from "../remove-each.ts";
 import { table } from "../render.ts";
+import { remainingOwnersText } from "./remaining-name.ts";
 import { hasName } from "./services-text.ts";
 
 export interface NameOptions {
@@ -51,10 +52,21 @@ export async function remove(
   if (misplaced !== undefined)
     throw invalidField("name", `${misplaced} is an address, not a name. Run: weave dns rm NAME --address ${misplaced}`);
   const client = new WeaveClient();
+  const removeName = async (name: string) => {
+    const { changed } = await client.call("DELETE /v1/names", { name, container, addresses: address });
+    // With --container, other owners are meant to keep the name.
+    if (container !== undefined) return { changed };
+    const owners = remainingOwnersText(name, await client.call("GET /v1/names"), address);
+    if (owners === undefined) return { changed };
+    const outcome = changed
+      ? `removed the record that was added on this host, but ${name} still resolves`
+      : `cannot remove ${name}`;
+    throw cliError("NAME_STILL_EXISTS", `${outcome}: ${owners}`, { name });
+  };
   await removeAndPrint(
     names,
     options,
-    (name) => client.call("DELETE /v1/names", { name, container, addresses: address }),
+    removeName,
     (name) =>
       `removed ${address ? `${address.join(", ")} from ` : ""}DNS name ${name}${container ? ` for container ${container}` : ""}`,
     (name) =>

@@ -30,7 +30,7 @@ const rows: readonly Row[] = [
   ["h2", "hide", ["hide --network typo", 4]],
   ["h2", "network add back --subnet 10.36.1.0/24", ["network add back --subnet 10.36.2.0/24", 5]],
   ["h2", "attach $NETNS"],
-  ["h2", "attach --label app=web $NETNS"],
+  ["h2", "attach --label app=web $NETNS", ["dns rm $NETNS", 5]],
   ["h2", "dns add www $NETNS", ["dns add www typo", 4]],
   ["h2", "dns add game $NETNS", ["publish add gmae 7000", 4]],
   ["h2", "publish add game 7000-7002/udp", ["publish add game 6783", 5]],
