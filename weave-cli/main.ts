@@ -5,6 +5,7 @@
 import { Command, CommanderError, Help, Option } from "commander";
 import { replaceRange } from "../base/lists.ts";
 import { subcommandsOf } from "./commands/command.ts";
+import { nameFlagError } from "./commands/name-flag.ts";
 import { weaveNetCommands } from "./commands/names.ts";
 import { addCommandsFor, everydayCommands } from "./commands/tables.ts";
 import { cliError } from "./error.ts";
@@ -72,7 +73,7 @@ function abridgeHelp(program: Command): void {
 }
 
 /** Reports a command line that the parser has rejected, and returns the exit status. */
-async function reportUsageError(words: readonly string[], { message }: CommanderError): Promise<number> {
+async function reportUsageError(words: readonly string[], message: string): Promise<number> {
   const { explainUsageError } = await import("./commands/usage-error.ts");
   // The command that the user meant may be in a table that is not loaded yet.
   const program = await buildProgram(words[0] === "lab" ? "lab" : "");
@@ -89,6 +90,8 @@ async function run(): Promise<number> {
   const [first = ""] = words;
   const renamed = weaveNetCommands.get(first);
   if (renamed !== undefined) replaceRange(words, 0, 1, renamed);
+  const misuse = nameFlagError(words);
+  if (misuse !== undefined) return reportUsageError(words, misuse);
   const program = await buildProgram(first);
   if (["", "-h", "--help"].includes(first)) abridgeHelp(program);
   try {
@@ -103,7 +106,7 @@ async function run(): Promise<number> {
     if (!(error instanceof CommanderError)) return reportError(error, words.includes("--json"));
     if (error.exitCode === 0) return 0;
     // For a noun without a verb, commander has already printed the help.
-    return error.code === "commander.help" ? exitStatuses.usage.status : reportUsageError(words, error);
+    return error.code === "commander.help" ? exitStatuses.usage.status : reportUsageError(words, error.message);
   }
 }
 

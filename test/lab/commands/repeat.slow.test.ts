@@ -25,7 +25,7 @@ const rows: readonly Row[] = [
   ["h1", "cluster approve h2 shop", ["cluster approve h2", 2]],
   ["h1", "cluster revoke h2", ["cluster revoke h9", 4]],
   ["h2", "cluster leave"],
-  ["h2", "expose"],
+  ["h2", "expose", ["expose -h gateway.weave.local", 2]],
   ["h2", "expose --name gateway --from eth9"],
   ["h2", "hide", ["hide --network typo", 4]],
   ["h2", "network add back --subnet 10.36.1.0/24", ["network add back --subnet 10.36.2.0/24", 5]],
