@@ -2,6 +2,7 @@
 import { allowlistName } from "../../api/allowlists.ts";
 import { WeaveClient } from "../../api/client.ts";
 import type { ContainerView } from "../../api/containers.ts";
+import { apiError } from "../../api/error.ts";
 import { hostLabels } from "../../api/host-label.ts";
 import type { HostContainersView } from "../../api/hosts.ts";
 import type { MapPortView } from "../../api/mesh-map.ts";
@@ -27,18 +28,33 @@ export async function ps(
   { json = false, allHosts = false }: { readonly json?: boolean; readonly allHosts?: boolean },
 ): Promise<void> {
   const client = new WeaveClient();
-  const isMeant = ({ id, name }: Named) =>
-    wanted.length === 0 || wanted.some((text) => id.startsWith(text) || name === text);
-  if (!allHosts) return print({ json }, (await client.call("GET /v1/containers")).filter(isMeant), containersText);
-  const hosts = await withProgress(
+  const isMeant = (container: Named) => wanted.length === 0 || wanted.some((text) => matches(text, container));
+  if (!allHosts) {
+    const containers = (await client.call("GET /v1/containers")).filter(isMeant);
+    if (wanted.length === 0 || containers.length > 0) print({ json }, containers, containersText);
+    return assertAllFound(wanted, containers, "on this host. Run weave ps --all-hosts to list containers on all hosts");
+  }
+  const all = await withProgress(
     "collecting traffic statistics from all hosts",
     client.call("GET /v1/hosts/containers"),
   );
-  print(
-    { json },
-    hosts.map((host) => ({ ...host, containers: host.containers.filter(isMeant) })),
-    meshText,
-  );
+  const hosts = all.map((host) => ({ ...host, containers: host.containers.filter(isMeant) }));
+  const containers = hosts.flatMap((host): readonly Named[] => host.containers);
+  if (wanted.length === 0 || containers.length > 0) print({ json }, hosts, meshText);
+  assertAllFound(wanted, containers, "on any host. Run weave ps --all-hosts without a name to list all containers");
+}
+
+function matches(text: string, { id, name }: Named): boolean {
+  return id.startsWith(text) || name === text;
+}
+
+/** @throws CONTAINER_UNKNOWN */
+function assertAllFound(wanted: readonly string[], containers: readonly Named[], whereAndRemedy: string): void {
+  const unknown = wanted.filter((text) => !containers.some((container) => matches(text, container))).join(", ");
+  if (unknown !== "")
+    throw apiError("CONTAINER_UNKNOWN", `no attached container matches ${unknown} ${whereAndRemedy}`, {
+      container: unknown,
+    });
 }
 
 function containersText(containers: readonly ContainerView[]): string {

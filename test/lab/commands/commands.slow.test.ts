@@ -325,7 +325,7 @@ describe("attach, ps and detach", () => {
     expect(await done("ps", blue)).toMatch(new RegExp(`^CONTAINER .*\\n${blue} +weave +ethwe +${address}/13`));
     expect((await done("detach", blue)).trim()).toBe(address);
     expect(await hangs(blue)).toBe(false);
-    expect(await shown(blue)).toBeUndefined();
+    await fails(4, "CONTAINER_UNKNOWN", "ps", blue);
 
     const sleeper = mesh.start("h1", "unshare", "--net", "sh", "-c", "echo $$; exec sleep 1000");
     await sleeper.printed(/\d+\n/);
@@ -510,7 +510,7 @@ describe("set", () => {
 });
 
 describe("stop, launch and reset", () => {
-  const address = async () => (await json<ContainerView[]>("ps", blue))[0]?.addresses;
+  const address = async () => (await json<ContainerView[]>("ps")).find(({ id }) => id === blue)?.addresses;
 
   test("stop keeps bridge, containers' interfaces and state: the next launch has the same addresses", async () => {
     await done("attach", blue);

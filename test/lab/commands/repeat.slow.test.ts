@@ -29,7 +29,7 @@ const rows: readonly Row[] = [
   ["h2", "expose --name gateway --from eth9"],
   ["h2", "hide", ["hide --network typo", 4]],
   ["h2", "network add back --subnet 10.36.1.0/24", ["network add back --subnet 10.36.2.0/24", 5]],
-  ["h2", "attach $NETNS"],
+  ["h2", "attach $NETNS", ["ps $NETNS typo", 4]],
   ["h2", "attach --label app=web $NETNS", ["dns rm $NETNS", 5]],
   ["h2", "dns add www $NETNS", ["dns add www typo", 4]],
   ["h2", "dns add game $NETNS", ["publish add gmae 7000", 4]],
