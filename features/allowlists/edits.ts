@@ -121,31 +121,38 @@ function listsOf({ lists, endpoints, stored }: Deps, text: string) {
   const running = endpoints.all().flatMap(({ description }) => description ?? []);
   const known = [...running, ...stored.existing().flatMap(({ description }) => description ?? [])];
   const description = containerMeant(text, known);
+  if (description === undefined) {
+    // `weave attach` and CNI can add a container that no runtime describes.
+    const attached = endpoints.all().filter((row) => row.name === text || visibleContainerId(row) === text);
+    if (attached.length > 0) return { own: undefined, all: lists.of(attached), isDescribed: false };
+    const message = `container ${shown(text)} is not on any weave network on this host. Run weave ps to list containers, or use --network for a network's allowlist`;
+    throw apiError("CONTAINER_UNKNOWN", message, { container: text });
+  }
   const rows = endpoints.all().filter((row) => visibleContainerId(row) === description.id);
   // A stopped container has no rows, so take the networks on which it last ran.
   const networks = rows.length > 0 ? rows : (stored.get(description.id)?.addresses ?? []);
   const interfaces = [{ network: defaultNetwork, description }, ...networks];
-  return { own: lists.ofContainer(description), all: lists.of(interfaces) };
+  return { own: lists.ofContainer(description), all: lists.of(interfaces), isDescribed: true };
 }
 
 /** @param known running containers first, because a removed one may still be stored under the same name */
-function containerMeant(text: string, known: readonly ContainerDescription[]): ContainerDescription {
+function containerMeant(text: string, known: readonly ContainerDescription[]): ContainerDescription | undefined {
   const byId = text.length < idPrefixLengthMin ? [] : known.filter(({ id }) => id.startsWith(text));
   const isUnique = new Set(byId.map(({ id }) => id)).size === 1;
-  const meant = known.find(({ name }) => name === text) ?? (isUnique ? byId[0] : undefined);
-  if (meant !== undefined) return meant;
-  const message = `container ${shown(text)} is not on any weave network on this host. Run weave ps to list containers, or use --network for a network's allowlist`;
-  throw apiError("CONTAINER_UNKNOWN", message, { container: text });
+  return known.find(({ name }) => name === text) ?? (isUnique ? byId[0] : undefined);
 }
 
 /** @throws CONTAINER_UNKNOWN, ALLOWLIST_UNKNOWN */
 function ownListOf(deps: Deps, container: string): EditableAllowlist {
-  const { own, all } = listsOf(deps, container);
+  const { own, all, isDescribed } = listsOf(deps, container);
   if (own !== undefined) return own;
   const [other] = all;
+  const remedy = isDescribed
+    ? `To restrict it, recreate it with the ${egressLabel} label`
+    : `It was added with weave attach or CNI, but an allowlist must apply from the moment a container starts. To restrict it, run it in Docker or podman on a weave network, with the ${egressLabel} label`;
   const text = other
     ? `${container} has no allowlist of its own. To change the allowlist of ${allowlistName(other)}, use --network ${other.name}${other.scope === "mesh" ? " --mesh" : ""}`
-    : `${container} has no allowlist, so it is not restricted. To restrict it, recreate it with the ${egressLabel} label`;
+    : `${container} has no allowlist, so it is not restricted. ${remedy}`;
   throw apiError("ALLOWLIST_UNKNOWN", text, { container });
 }
 

@@ -230,4 +230,9 @@ describe("two hosts", () => {
     }
     expect([...unseen]).toEqual([]);
   });
+
+  test("egress explains why a container from weave attach has no allowlist", async () => {
+    expect((await shell("h1", "weave egress ls $NETNS")).stdout).toContain("no allowlist applies");
+    expect((await shell("h1", "weave egress add $NETNS a.example")).stderr).toContain("added with weave attach");
+  });
 });
