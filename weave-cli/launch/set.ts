@@ -53,6 +53,7 @@ export async function unset(names: readonly string[], { json = false }: Partial<
 /** Stores the changes, and puts them into effect if a router runs. An undefined value removes the option. */
 async function change(changes: Map<string, string | undefined>, json: boolean): Promise<void> {
   const isRemoval = [...changes.values()].every((value) => value === undefined);
+  const names = [...changes.keys()].join(", ");
   const paths = runPaths(process.env);
   mkdirSync(paths.directory, { recursive: true, mode: 0o755 });
   using _alone = claimLaunch(paths);
@@ -98,11 +99,12 @@ async function change(changes: Map<string, string | undefined>, json: boolean): 
   // Otherwise `weave status` would still ask for the change that was just made.
   if (!isStored && lastFailure()?.code === "CONFIG_INVALID") rmSync(paths.failure, { force: true });
   if (advice !== undefined && (running !== undefined || hasIdentity())) note(`weave: ${advice}`);
-  print({ json }, { changed: isPending || !isStored, restarted }, () =>
-    running
-      ? `stored in ${configFile}, and in effect`
-      : `stored in ${configFile} (takes effect when the router next starts)`,
-  );
+  print({ json }, { changed: isPending || !isStored, restarted }, ({ changed }) => {
+    if (!changed)
+      return `nothing to change: ${configFile} ${isRemoval ? `does not set ${names}` : `already sets ${names} as requested`}`;
+    const effect = running ? "is in effect" : "takes effect when the router next starts";
+    return `${isRemoval ? `removed ${names} from` : `stored ${names} in`} ${configFile}; the change ${effect}`;
+  });
 }
 
 /** Changes the running router's log level. Undefined restores the default. @throws CONFIG_INVALID */

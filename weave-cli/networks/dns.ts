@@ -86,7 +86,11 @@ export async function revoke(host: string, name: string, options: WaitOptions): 
   const answer = await client
     .call("DELETE /v1/names/approvals", { name, host })
     .catch((error: WeaveError) => explainOrder(error, "revoke", host, name));
-  await printEnforced(client, options, { kinds: ["names"] }, answer, () => "");
+  await printEnforced(client, options, { kinds: ["names"] }, answer, ({ changed }) =>
+    changed
+      ? `${host} is no longer approved to add the name ${name}`
+      : `nothing to revoke: ${host} is not approved to add the name ${name}`,
+  );
 }
 
 /** Rethrows `error`, or shows the right order if `host` is unknown and `name` is a host. */

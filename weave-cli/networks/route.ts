@@ -109,7 +109,9 @@ export async function accept(network: string, options: OutputOptions): Promise<v
 export async function decline(network: string, options: OutputOptions): Promise<void> {
   const answer = await new WeaveClient().call("DELETE /v1/routes/accepted", { network });
   const text = `this host no longer accepts routes within ${network}. Routes that do not need to be accepted stay in use; run weave route ls to list them`;
-  print(options, answer, () => text);
+  print(options, answer, ({ changed }) =>
+    changed ? text : `nothing to decline: this host has not accepted ${network}`,
+  );
 }
 
 /**
@@ -133,7 +135,12 @@ export async function revoke(
   assertHostFirst("revoke", host, network, use);
   const client = new WeaveClient();
   const answer = await client.call("DELETE /v1/routes/approvals", { network, host, use });
-  await printEnforced(client, options, { kinds: ["routes"] }, answer, () => "");
+  const permission = `${use ? "use the route" : "be the gateway"} to ${network}`;
+  await printEnforced(client, options, { kinds: ["routes"] }, answer, ({ changed }) =>
+    changed
+      ? `${host} is no longer approved to ${permission}`
+      : `nothing to revoke: ${host} is not approved to ${permission}`,
+  );
 }
 
 export async function list({ json = false, bird = false }: OutputOptions & { bird?: boolean }): Promise<void> {

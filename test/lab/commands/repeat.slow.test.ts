@@ -210,6 +210,7 @@ describe("two hosts", () => {
     await lab.ok("h1", "sh", "-c", "echo 'relay = off' >>/etc/weave/weave.conf");
     expect(await changed("h1", "launch --relay off")).toContain("different options");
     expect(await lab.json("h1", "set", "--relay=off")).toEqual({ changed: true, restarted: true });
+    expect(await lab.ok("h1", "weave", "unset", "mtu")).toMatch(/^nothing to change: .* does not set mtu$/m);
   });
 
   test("the commands print every JSON field of the stable core", { timeout: 200_000 }, async () => {

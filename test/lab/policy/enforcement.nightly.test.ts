@@ -80,7 +80,9 @@ test("the failed policy rules do not count against a revocation", async () => {
   await sh("h4", remedy);
   await soon(open).toBe("h3");
   await sh("h1", "weave dns approve h2 printer");
-  expect(await sh("h1", "weave dns revoke h2 printer")).toMatch(/^enforced on 4 of 5 hosts\n +h5 is offline/);
+  expect(await sh("h1", "weave dns revoke h2 printer")).toMatch(
+    /^h2 is no longer approved to add the name printer\nenforced on 4 of 5 hosts\n +h5 is offline/,
+  );
 });
 
 test("a host that is being confined is not awaited, and one whose router is silent fails other commands", async () => {
