@@ -5,7 +5,7 @@ import { WeaveClient } from "../../api/client.ts";
 import { apiError, invalidField } from "../../api/error.ts";
 import { findHost } from "../../api/host-lookup.ts";
 import type { NameRequest, NamesView } from "../../api/names.ts";
-import type { WeaveError } from "../../base/error.ts";
+import { WeaveError } from "../../base/error.ts";
 import { ipOf, isIp } from "../../base/ip.ts";
 import { isRuntimeId } from "../../host/containers/attachment.ts";
 import { printEnforced, type WaitOptions } from "../enforcement.ts";
@@ -39,9 +39,19 @@ export async function add(
   { json = false, service }: NameOptions,
 ): Promise<void> {
   const services = service && Object.fromEntries(service.map(splitService));
-  const registered = await new WeaveClient().call("POST /v1/names", { ...requestOf(name, targets), services });
+  const registered = await new WeaveClient()
+    .call("POST /v1/names", { ...requestOf(name, targets), services })
+    .catch(explainTarget);
   print({ json }, registered, (view) => `${view.name} ${view.addresses.join(" ")}`);
   if (!json) for (const warning of registered.warnings) note(`weave: warning: ${warning}`);
+}
+
+/** Rethrows `error`. If the container is unknown, adds what a target can be. */
+function explainTarget(error: WeaveError): never {
+  if (error.code !== "HOST_CONTAINER_UNKNOWN") throw error;
+  const remedy =
+    "TARGET must be an IP address or a container on this host, as weave ps lists it. It cannot be another DNS name";
+  throw new WeaveError(error.code, `${error.message}. ${remedy}`, error.facts);
 }
 
 export async function remove(

@@ -1,6 +1,7 @@
 /** `weave publish ...`. */
 
 import { WeaveClient } from "../../api/client.ts";
+import { invalidField } from "../../api/error.ts";
 import type { PublicationView } from "../../api/publish.ts";
 import { printEnforced, type WaitOptions } from "../enforcement.ts";
 import { note, print } from "../output.ts";
@@ -15,6 +16,7 @@ interface Options extends WaitOptions {
 }
 
 export async function add(name: string, ports: string, { json = false, network, masquerade, host, mayMove }: Options) {
+  assertContainerFirst("add", name, ports);
   const answer = await new WeaveClient().call("PUT /v1/published", { name, ports, network, masquerade, host, mayMove });
   print({ json }, answer, (publication) => publishedText([publication]));
   if (answer.problem) note(`weave: port ${answer.hostPorts} is not working yet: it ${answer.problem}`);
@@ -43,15 +45,24 @@ export async function list(options: Options): Promise<void> {
 }
 
 export async function approve(host: string, name: string, ports: string, { network, ...options }: Options) {
+  assertContainerFirst(`approve ${host}`, name, ports);
   const answer = await new WeaveClient().call("PUT /v1/published/approvals", { host, name, ports, network });
   print(options, answer, () => `${host} may publish ${ports} of ${name}`);
 }
 
 export async function revoke(host: string, name: string, ports: string, { network, ...options }: Options) {
+  assertContainerFirst(`revoke ${host}`, name, ports);
   const client = new WeaveClient();
   const answer = await client.call("DELETE /v1/published/approvals", { host, name, ports, network });
   const text = `${host} is not approved to publish ${ports} of ${name}. A port stays open if ${name} runs on ${host} itself, or if it was published with --masquerade. To close it, run weave publish rm on ${host}`;
   await printEnforced(client, options, { kinds: ["ports"] }, answer, () => text);
+}
+
+/** Catches swapped arguments. @throws API_REQUEST_INVALID */
+function assertContainerFirst(command: string, name: string, ports: string): void {
+  const isPorts = (word: string) => /^\d[\d:-]*(\/\w+)?$/.test(word);
+  if (isPorts(name) && !/^\d/.test(ports))
+    throw invalidField("name", `the container comes before the port. Run: weave publish ${command} ${ports} ${name}`);
 }
 
 function publishedText(published: readonly PublicationView[]): string {

@@ -232,6 +232,11 @@ describe("two hosts", () => {
     expect([...unseen]).toEqual([]);
   });
 
+  test("a wrong argument is explained", async () => {
+    expect(await changed("h1", "publish add 8080:80 web")).toContain("weave publish add web 8080:80");
+    expect(await changed("h1", "dns add wiki web")).toContain("TARGET must be");
+  });
+
   test("egress explains why a container from weave attach has no allowlist", async () => {
     expect((await shell("h1", "weave egress ls $NETNS")).stdout).toContain("no allowlist applies");
     expect((await shell("h1", "weave egress add $NETNS a.example")).stderr).toContain("added with weave attach");
