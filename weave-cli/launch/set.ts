@@ -35,12 +35,6 @@ export async function set(words: readonly string[], options: Readonly<Record<str
   const oneTime = oneTimeOptions.find((name) => flags.has(name));
   if (oneTime !== undefined) throw neverStored(oneTime);
   assertRoot("set");
-  if (flags.size === 1 && flags.has("log-level") && (await runsInForeground())) {
-    // Such a router cannot be restarted from here, and in Kubernetes its weave.conf is read-only.
-    await applyLogLevel(flags.get("log-level"));
-    const text = "in effect until the router restarts; not stored, because the router is running with --foreground";
-    return print({ json }, { changed: true, restarted: false }, () => text);
-  }
   await change(flags, json);
 }
 
@@ -52,6 +46,13 @@ export async function unset(names: readonly string[], { json = false }: Partial<
 
 /** Stores the changes, and puts them into effect if a router runs. An undefined value removes the option. */
 async function change(changes: Map<string, string | undefined>, json: boolean): Promise<void> {
+  if (changes.size === 1 && changes.has("log-level") && (await runsInForeground())) {
+    // Such a router cannot be restarted from here, and in Kubernetes its weave.conf is read-only.
+    const level = changes.get("log-level") ?? defaultOf("log-level");
+    await applyLogLevel(level);
+    const text = `the log level is ${level} until the router restarts; not stored, because the router is running with --foreground`;
+    return print({ json }, { changed: true, restarted: false }, () => text);
+  }
   const isRemoval = [...changes.values()].every((value) => value === undefined);
   const names = [...changes.keys()].join(", ");
   const paths = runPaths(process.env);

@@ -130,8 +130,12 @@ describe("launch", () => {
     // The lab launched it with --foreground.
     expect(await statusOf("h1", "set", "--relay=off")).toBe(9);
     expect(await statusOf("h1", "restart")).toBe(9);
-    for (const level of ["debug", "info"]) {
-      expect(await done("set", "--log-level", level)).toContain("not stored");
+    for (const [line, level] of [
+      ["set --log-level warn", "warn"],
+      ["set --log-level debug", "debug"],
+      ["unset log-level", "info"],
+    ] as const) {
+      expect(await done(...line.split(" "))).toContain("not stored");
       expect((await json<ReportView>("report")).options["logLevel"]).toBe(level);
     }
   });
