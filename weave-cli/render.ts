@@ -44,6 +44,11 @@ export function duration(ms: number): string {
   return `${Math.floor(seconds / 86_400)}d ${Math.floor((seconds % 86_400) / 3_600)}h`;
 }
 
+/** Like `duration`, without a second unit that is zero. For periods that a user has chosen, such as "30d". */
+export function period(ms: number): string {
+  return duration(ms).replace(/ 0[hms]$/, "");
+}
+
 /** @example bytes(1536) // "1.5KiB" */
 export function bytes(count: number): string {
   let value = count;

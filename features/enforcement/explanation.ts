@@ -46,7 +46,7 @@ export function explainEnforcement(outcome: HostOutcome | undefined, circumstanc
     return pending("busy", `is still working${details}`, `Run weave status --ready --wait 60s on ${name}.`);
   // A host with the previous recovery key may still take this host for an admin, and yet refuse its new records.
   if (hasNewKey && (isOtherKeySeen || (isAdmin && cause === "not-admin"))) {
-    const remedy = `Get the fingerprint from weave host ls --json on this host, then run weave admin trust FINGERPRINT on ${name}.`;
+    const remedy = `Get the fingerprint from weave admin ls --json on this host, then run weave admin trust FINGERPRINT on ${name}.`;
     return pending("old-key", "does not trust the new recovery key yet", remedy);
   }
   if (isAdmin && cause === "not-admin") {

@@ -300,7 +300,7 @@ function targetView(target: string, { connections, ejectedTargets }: RouterStatu
   if (ejectedTargets?.has(target))
     return { target, state: "removed", reason: "not connecting, because the host was removed", retryInMs: null };
   const connection = connections.find((candidate) => candidate.target === target);
-  if (!connection) return { target, state: "connected otherwise", reason: "", retryInMs: null };
+  if (!connection) return { target, state: "already connected", reason: "", retryInMs: null };
   return { target, state: connection.state, reason: reasonOf(connection), retryInMs: connection.retryInMs ?? null };
 }
 

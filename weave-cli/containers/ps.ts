@@ -99,7 +99,7 @@ function meshText(hosts: readonly HostContainersView[]): string {
 /** @example "vps:2222->22/tcp" */
 function portText({ host, address, hostPorts, ports, dead }: MapPortView & { readonly host: string }): string {
   const place = address === null ? host : `${host}[${address}]`;
-  return `${place}:${hostPorts.split("/")[0]}->${ports}${dead ? " (dead)" : ""}`;
+  return `${place}:${hostPorts.split("/")[0]}->${ports}${dead ? " (not working)" : ""}`;
 }
 
 function nameOf({ id, name }: Named): string {

@@ -61,7 +61,7 @@ export async function reset(options: { readonly json?: boolean; readonly force?:
         : []),
       running?.router.fenced
         ? "the other host with this identity stays in the mesh and will recover automatically"
-        : `any other hosts still list this host as a member. To remove it, run this on an admin host: weave host rm ${running?.router.id ?? "HOST"}`,
+        : `if the mesh has other hosts, they still list this host as a member. To remove it, run this on an admin host: weave host rm ${running?.router.id ?? "HOST"}`,
     ].join("\n"),
   );
 }

@@ -1,10 +1,11 @@
 /** `weave admin ...`. */
 
 import { existsSync } from "node:fs";
+import * as v from "valibot";
 import { WeaveClient } from "../../api/client.ts";
 import { apiError, invalidField } from "../../api/error.ts";
 import { findHost } from "../../api/host-lookup.ts";
-import type { MembersView } from "../../api/members.ts";
+import { type MembersView, publicKey } from "../../api/members.ts";
 import { recoveryPhraseFile } from "../../api/paths.ts";
 import { printEnforced } from "../enforcement.ts";
 import { note, type OutputOptions, print } from "../output.ts";
@@ -16,6 +17,7 @@ import {
   type PhraseOptions,
   readPhrase,
   reviewAdvice,
+  reviewAdviceAfterRotation,
   showRecoveryPhrase,
   warnOfLosses,
 } from "./members.ts";
@@ -83,12 +85,17 @@ export async function rotate(options: OutputOptions): Promise<void> {
     options,
     { changed: true, ...key },
     ({ fingerprint }) =>
-      `this host is now the only admin. On every other host, run:\n\n  weave admin trust ${fingerprint}\n\nUntil you do, each host still trusts the old phrase and the old admins. Run weave status to see these hosts, under Restrictions.\n\n${reviewAdvice}`,
+      `this host is now the only admin. On every other host, run:\n\n  weave admin trust ${fingerprint}\n\nUntil you do, each host still trusts the old phrase and the old admins. Run weave status to see these hosts, under Restrictions.\n\n${reviewAdviceAfterRotation}`,
   );
   await warnIfAdminNode(client);
 }
 
 export async function trust(fingerprint: string, options: OutputOptions): Promise<void> {
+  if (!v.is(publicKey, fingerprint))
+    throw invalidField(
+      "fingerprint",
+      `${fingerprint} is not a valid fingerprint. Use all 64 hexadecimal digits that weave admin rotate printed`,
+    );
   const client = new WeaveClient();
   note("weave: waiting up to 30 s for the new recovery key's records");
   const answer = await client.call("PUT /v1/members/recovery-key", { fingerprint });

@@ -65,7 +65,7 @@ async function awaitFirstAttempts(targets: readonly string[], began: number): Pr
     const status = await client.call("GET /v1/status");
     const waitedMs = performance.now() - began;
     const open = status.targets.filter(
-      ({ target, state }) => targets.includes(target) && !["established", "connected otherwise"].includes(state),
+      ({ target, state }) => targets.includes(target) && !["established", "already connected"].includes(state),
     );
     const rows = open.map(({ target }) => status.connections.find(({ remote }) => remote === target));
     const ended = rows.filter(

@@ -19,7 +19,7 @@ import { warnOfClocks } from "../doctor/clock.ts";
 import { type EnforcedChange, printEnforced, type WaitOptions } from "../enforcement.ts";
 import { note, type OutputOptions, print } from "../output.ts";
 import { removeEach } from "../remove-each.ts";
-import { duration, table } from "../render.ts";
+import { duration, period, table } from "../render.ts";
 
 export interface InviteOptions extends WaitOptions {
   readonly uses?: string;
@@ -58,7 +58,7 @@ export async function invite(options: InviteOptions): Promise<void> {
     [
       ...(cluster === null
         ? [
-            `on the new host, run this within ${options.expires === undefined ? `${defaultInvitation.hours}h` : duration(options.expires)}:\n\n  weave join ${token}\n`,
+            `on the new host, run this within ${options.expires === undefined ? `${defaultInvitation.hours}h` : period(options.expires)}:\n\n  weave join ${token}\n`,
             `invitation ${id}, for ${(uses ?? 1) === 1 ? "one host" : `${uses} hosts`}${ephemeralSeconds === null ? "" : " at a time"}`,
           ]
         : [
@@ -74,7 +74,7 @@ export async function invite(options: InviteOptions): Promise<void> {
       ...(ephemeralSeconds === null
         ? []
         : [
-            `a host is removed after being offline for ${duration(1_000 * ephemeralSeconds)}, or immediately if it powers off`,
+            `a host is removed after being offline for ${period(1_000 * ephemeralSeconds)}, or immediately if it powers off`,
           ]),
     ].join("\n");
   if (options.replace) await printEnforced(client, options, cancellation, result, render);
@@ -265,6 +265,10 @@ export const reviewAdvice = `All admissions, removals and policies remain in eff
   weave invite ls    fix with weave invite rm
   weave policy ls    fix with weave apply and weave policy rm`;
 
+export const reviewAdviceAfterRotation = `Open invitations are no longer valid. All admissions, removals and policies remain in effect. If an attacker had admin rights, review them:
+  weave host ls      fix with weave host rm and weave host readmit
+  weave policy ls    fix with weave apply and weave policy rm`;
+
 export function warnOfLosses({ warnings }: { readonly warnings: readonly string[] }): void {
   for (const warning of warnings) note(`weave: warning: ${warning}`);
 }
@@ -306,7 +310,7 @@ function termsColumns(entries: readonly Terms[]) {
     cells: ({ networks, ephemeralSeconds, cluster }: Terms) => [
       ...(showsCluster ? [cluster ?? ""] : []),
       ...(showsNetworks ? [networksCell(networks)] : []),
-      ...(showsEphemeral ? [ephemeralSeconds === null ? "no" : duration(1_000 * ephemeralSeconds)] : []),
+      ...(showsEphemeral ? [ephemeralSeconds === null ? "no" : period(1_000 * ephemeralSeconds)] : []),
     ],
   };
 }

@@ -8,7 +8,7 @@ import { type PrepareRequest, preparedFiles } from "../../api/prepare-request.ts
 import { parseTarget } from "../../base/dial-target.ts";
 import type { Millis } from "../../base/time.ts";
 import { type OutputOptions, print } from "../output.ts";
-import { duration, table } from "../render.ts";
+import { period, table } from "../render.ts";
 import { offline } from "../service/router-service.ts";
 
 export interface PrepareOptions extends OutputOptions {
@@ -56,7 +56,7 @@ export async function prepare(directory: string, admins: readonly string[], opti
     const confinement = workers.networks === null ? "" : `, confined to ${workers.networks.join(", ")}`;
     const rows = [
       ...prepared.map(({ file, name, address }) => [file, `admin ${name}, at ${address}`]),
-      [workers.file, `${count}, for ${duration(options.expires)}${confinement}`],
+      [workers.file, `${count}, for ${period(options.expires)}${confinement}`],
       [phraseFile, "you: write down the phrase, then delete the file"],
     ];
     return `${table([["FILE", "FOR"], ...rows])}

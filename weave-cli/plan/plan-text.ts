@@ -83,7 +83,10 @@ export function effectLines(effect: Effect | null, isDryRun: boolean): readonly 
     ...section(isDryRun ? "would allow" : "the change allows", "WAS DENIED BY", allowed),
   ];
   const closed = stillDenied.filter(({ partly }) => !partly).length;
-  const none = `would affect none of ${all}${gaps.length > 0 ? ", as far as is known" : ""}`;
+  const none =
+    recorded === 0
+      ? "there are no recorded connections to check the change against"
+      : `would not affect ${recorded === 1 ? "the only recorded connection" : `any of the ${all}`}${gaps.length > 0 ? ", as far as is known" : ""}`;
   const summary = [
     ...(changes.length === 0 ? [none] : []),
     ...(closed === 0 ? [] : [`${plural(closed, "connection")} that worked earlier would stay denied; see --json`]),

@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { text as textOf } from "node:stream/consumers";
-import { isDeepStrictEqual } from "node:util";
+import { getSystemErrorMessage, isDeepStrictEqual } from "node:util";
 import { type Document, parseAllDocuments, type Tags } from "yaml";
 import { WeaveError } from "../../base/error.ts";
 import { cliError } from "../error.ts";
@@ -57,7 +57,9 @@ async function sourcesAt(path: string): Promise<readonly ManifestSource[]> {
     const files = isDirectory ? names.sort().map((name) => join(path, name)) : [path];
     return files.map((file) => ({ file, text: readFileSync(file, "utf8") }));
   } catch (error) {
-    throw cliError("INPUT_INVALID", `cannot read ${path}: ${(error as Error).message}`, { file: path });
+    const { errno, message, path: file = path } = error as NodeJS.ErrnoException;
+    const reason = errno === undefined ? message : getSystemErrorMessage(errno);
+    throw cliError("INPUT_INVALID", `cannot read ${file}: ${reason}`, { file });
   }
 }
 

@@ -195,7 +195,7 @@ test("h1 reports another host's unhealthy container, dead port and warning", {
     "is waiting for a program in web to listen",
   );
   expect(await lab.sh("h2", "weave ps --all-hosts")).toMatch(
-    /^web +h2 +weave +unhealthy .* h3:8080->80\/tcp \(dead\)$/m,
+    /^web +h2 +weave +unhealthy .* h3:8080->80\/tcp \(not working\)$/m,
   );
   expect(await lab.says("h1", "weave trace 10.99.0.3:8080")).toMatch(
     /\(private_client\)\npublished port 8080\/tcp on h3 serves only internet clients/,
