@@ -66,7 +66,7 @@ test("aliases and added names are known on other hosts, a new name replaces the 
   await soon(addresses).toEqual(["", address, address, address]);
   // Without --container, only names that a user has added are removed.
   await sh("h1", "weave dns add new new --service http=80");
-  expect(await lab.exec("h1", "weave", "dns", "rm", "www", "new")).toMatchObject({
+  expect(await lab.attempt("h1", "weave dns rm www new")).toMatchObject({
     status: 5,
     stdout: "removed DNS name www\n",
     stderr: expect.stringContaining("weave dns rm new --container new"),
