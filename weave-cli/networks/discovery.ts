@@ -43,7 +43,11 @@ export async function approve(host: string, network: string, options: OutputOpti
 
 export async function revoke(host: string, network: string, options: OutputOptions): Promise<void> {
   const answer = await new WeaveClient().call("DELETE /v1/discovery/{network}/hosts/{host}", { network, host });
-  print(options, answer, ({ changed }) => (changed ? "" : `${host} is not approved for ${network}`));
+  print(options, answer, ({ changed }) =>
+    changed
+      ? `${host} is no longer approved for ${network}`
+      : `nothing to revoke: ${host} is not approved for ${network}`,
+  );
 }
 
 function warn({ json }: OutputOptions, warnings: readonly string[]): void {
