@@ -95,6 +95,6 @@ async function isSupervised(): Promise<boolean> {
 function notRestartable(): WeaveError {
   return cliError(
     "SETUP_NOT_POSSIBLE",
-    "cannot restart a router without a supervisor. If it was started with --foreground, as in a lab or in Kubernetes, restart it or change its flags wherever it was started; for a lab, use weave lab up --flag. If it was not started with --foreground, run weave launch first",
+    "cannot restart a router without a supervisor. If it was started with --foreground, as in a lab or in Kubernetes, restart it or change its flags wherever it was started; for a lab, use weave lab up --flag=FLAG. If it was not started with --foreground, run weave launch first",
   );
 }

@@ -91,7 +91,7 @@ export async function rotate(options: OutputOptions): Promise<void> {
 }
 
 export async function trust(fingerprint: string, options: OutputOptions): Promise<void> {
-  if (!v.is(publicKey, fingerprint))
+  if (!v.safeParse(publicKey, fingerprint).success)
     throw invalidField(
       "fingerprint",
       `${fingerprint} is not a valid fingerprint. Use all 64 hexadecimal digits that weave admin rotate printed`,
