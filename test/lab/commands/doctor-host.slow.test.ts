@@ -141,7 +141,7 @@ test("each obstacle to packets is named in the order of causes, and its remedy w
   const reached = () =>
     Promise.all([findsName("h4c1"), connects("h4c1", beside), connects("h4c1", lab.address("h2c1"))]);
   expect(await reached()).toEqual([false, false, false]);
-  await cure(lab, "h4", "routing", /rule 5270 .* vpn0 \(table 52\)/);
+  await cure(lab, "h4", "routing", /rule 5270, .* vpn0 \(table 52\)/);
   const problems = await problemsAt(lab, "h4");
   expect(problems.slice(0, 4).map(({ what }) => what)).toEqual([
     expect.stringMatching(/^TCP 6783 to .* rule \d+ of ip filter OUTPUT/),

@@ -242,7 +242,7 @@ describe("with --open", () => {
     await weave("h1", "connect", underlayOf("h2"));
     await weave("h2", "expose");
     expect(await meshOf("h2")).toBe(await meshOf("h1"));
-    expect(await tries("h3", "connect", underlayOf("h1"))).toMatchObject(failure(5, /smaller mesh .*weave reset/));
+    expect(await tries("h3", "connect", underlayOf("h1"))).toMatchObject(failure(5, /smaller mesh, run weave reset/));
     expect(await statesOn("h1")).toEqual(["h1 admin", "h2 member"]);
   });
 

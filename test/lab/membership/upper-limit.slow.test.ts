@@ -73,7 +73,7 @@ test("the friend stays in its network when the admin ends the confinement, and b
   for (const isRestarted of [false, true]) {
     if (isRestarted) await restart(friend);
     await lab.settled(admin, friend);
-    expect(await weave(friend, "status")).toMatch(/^Networks: shared\. .*: weave network accept --all$/m);
+    expect(await weave(friend, "status")).toMatch(/^Networks: shared\. .* run weave network accept --all$/m);
     expect((await own.pod.run("ping", "-c1", "-w20", theirs.address)).status).toBe(0);
     expect(await hasMeshAddress(friend)).toBe(false);
     const probes = [pings(friend, web), site.seenAs(friend, machine), site.seenAs(friend, publicAddress)];

@@ -44,7 +44,7 @@ describe("errors have the specification's numbers, and name what is wrong", () =
     ["an unknown command", { command: "MOVE", config: network() }, 4, /unknown CNI_COMMAND "MOVE"/],
     ["ADD with nothing", { command: "ADD", config: network() }, 4, /CNI_CONTAINERID, CNI_NETNS, CNI_IFNAME/],
     ["DEL without interface", { command: "DEL", container: "c", interface: "", config: network() }, 4, /CNI_IFNAME/],
-    ["an id that is none", { ...add, container: "a b", config: network() }, 4, /CNI_CONTAINERID is "a b"/],
+    ["an id that is none", { ...add, container: "a b", config: network() }, 4, /invalid CNI_CONTAINERID "a b"/],
     ["an interface's name that is none", { ...add, interface: "a/b", config: network() }, 4, /CNI_IFNAME/],
     ["one that is too long", { ...add, interface: "a234567890123456", config: network() }, 4, /CNI_IFNAME/],
     ["the host's own namespace", { ...add, netns: "/proc/self/ns/net", config: network() }, 4, /CNI_NETNS/],
