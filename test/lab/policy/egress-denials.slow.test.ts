@@ -217,7 +217,7 @@ describe.each(isFull ? ([20, 28, 29] as const) : ([20, 28] as const))("Docker %i
     const attempts = `wget -qO- api.example.com; wget -qO- secret.example.net; wget -qO- ${forbidden.ipv4}`;
     for (const network of ["bridge", "own"])
       expect(
-        await says("h1", `${inner} run --rm --network ${network} ${busyboxImage} sh -c '${attempts}' 2>&1`),
+        await says("h1", `${inner} run --rm --network ${network} ${busyboxImage} sh -c 'exec 2>&1; ${attempts}'`),
       ).toMatch(/^hello\n.*bad address 'secret.example.net'\n.*Connection refused\n$/);
     expect(await lab.takeLeaks()).toEqual([]);
     expect(await lab.queries()).not.toContain("secret.example.net");
