@@ -133,7 +133,7 @@ test("a container routes between subnets of the range after an admin has allowed
     expect(await lab.pings(client, server.address)).toBe(false);
     return (await lab.client("h3").call("GET /v1/status")).router.warnings
       .join()
-      .includes(`is sending from ${client.address}`);
+      .includes(`sends from ${client.address}`);
   };
   await until(isReported, { what: "h3 to report the packets that it drops" });
   await sh("h1", `weave route approve h2 ${left}`);

@@ -80,9 +80,9 @@ describe("without encryption", () => {
     await dropAtH3("iifname eth0 ip saddr 10.32.0.0/13");
     await carrierBecomes(lab, ["h1", "h3"], "ipip", "vxlan");
     expect(await lab.ok("h1", "weave", "status")).toMatch(/Routes: 2 of 2 hosts directly, 1 by (IPIP|VXLAN)/);
-    expect(await lab.ok("h1", "weave", "route", "ls")).toMatch(/h3 +by (IPIP|VXLAN) .*no plain route/);
+    expect(await lab.ok("h1", "weave", "route", "ls")).toMatch(/h3 +using (IPIP|VXLAN) .*no plain route/);
     const { stdout: findings } = await lab.exec("h1", "weave", "doctor", "--verbose");
-    expect(findings).toMatch(/h3 responds .* by (IPIP|VXLAN) .*no plain route/);
+    expect(findings).toMatch(/h3 responds .*using (IPIP|VXLAN) .*no plain route/);
     // The tunnels' addresses are in the range, which is not a conflict.
     expect(findings).not.toContain("weave-rt-");
     expect(findings).toMatch(/ok +firewall-forward/);

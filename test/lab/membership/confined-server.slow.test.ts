@@ -133,7 +133,7 @@ test("with its disk from the time as admin, the server changes nothing and reach
   expect(await lab.client(vps).call("GET /v1/members")).toMatchObject({ admin: true });
   await lab.ok("h1c1", "ping", "-c1", "-w20", lab.address("h3c1"));
   const ownerOf = async (host: string, address: string) =>
-    (await weave(host, "ipam", address)).match(/ is (.*?)'s:/)?.[1];
+    (await weave(host, "ipam", address)).match(/ belongs to (.*?): /)?.[1];
 
   // Its own router takes each of these for a command of the admin, and no other host does.
   await storedButNotEnforced(vps, "policy", "rm", "shop/db");

@@ -25,7 +25,7 @@ test("a feature warns after a confinement", async () => {
     "h1",
     "for name in lan site; do ip link add $name up type veth peer name $name-end; ip link set $name-end up; done; ip address add 192.168.7.1/24 dev site",
   );
-  expect(await run("lan add lan")).toContain("h2 is weakened by the LAN port lan on h1");
+  expect(await run("lan add lan")).toContain("h2 is weakened by LAN port lan on h1");
   const output = await run("route add --two-way 192.168.7.0/24");
   expect(output).toContain("h2 is weakened by the two-way route");
   expect(output).not.toContain("LAN port");
