@@ -26,7 +26,7 @@ test.each(["PCP", "NAT-PMP", "UPnP"] as const)(
     await homes.startGateway("h1", protocol, "deny 6783 0.0.0.0/0 6783");
     for (const host of ["h2", "h1"]) await homes.sh(host, "weave reset --force");
     const invited = await homes.sh("h1", "weave launch --port-mapping --name h1; weave invite; weave status");
-    expect(invited).toMatch(new RegExp(`11.0.0.1:(?!6783)\\d+, by ${protocol}`));
+    expect(invited).toMatch(new RegExp(`11.0.0.1:(?!6783)\\d+, via ${protocol}`));
     expect(invited).not.toContain("no public IPv4");
     await homes.sh("h2", /weave join weave-\S+/.exec(invited)?.[0] ?? "false");
     for (const host of ["h1", "h2"]) await homes.attach(host);
@@ -53,7 +53,7 @@ test("status and doctor name a gateway that lies, refuses or is absent", async (
   );
   // With this rule miniupnpd sends no answer by PCP in time.
   await homes.startGateway("h1", "UPnP", denyAll);
-  await eventually("h1", "weave invite; weave status").toMatch(/gateway 192.168.1.1 refused/);
+  await eventually("h1", "weave invite; weave status").toMatch(/gateway 192.168.1.1 rejected/);
   await homes.stopGateway("h1");
   await eventually("h1", "weave invite; weave doctor || true").toContain("does not respond to PCP, NAT-PMP or UPnP");
   for (const script of ["weave stop; weave launch", "weave invite"])
