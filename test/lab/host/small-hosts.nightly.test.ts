@@ -53,7 +53,7 @@ test("a copy of h2 that starts first withdraws its names, and gets one new ident
   const status = (await lab.exec("h3", "weave", "status")).stdout;
   expect(status).not.toMatch(/(?<!not )\bready/);
 
-  await follow(lab, "h3", /On the copy.*/.exec(status)?.[0] ?? status, { TOKEN: await invite("h1") });
+  await follow(lab, "h3", /On the copy, run `.*?`/.exec(status)?.[0] ?? status, { TOKEN: await invite("h1") });
   const { key, name } = (await statusOf("h3")).router;
   expect(key).not.toBe((await statusOf("h2")).router.key);
   expect(name).not.toBe("h2");

@@ -250,7 +250,7 @@ test("an exposed host gets the replicas' own addresses", async () => {
   await sh("h1", "weave expose");
   expect(await resolve("h1", "web")).toBe([blue.address, green.address].toSorted().join());
   expect(await traced("web:80")).toEqual([0, "web reachable", "blue reachable", "green reachable"]);
-  expect(await traced(`${web}:80`)).toEqual([1, `${web} service-address`, "blue reachable", "green reachable"]);
+  expect(await traced(`${web}:80`)).toEqual([1, `${web} service_address`, "blue reachable", "green reachable"]);
 });
 
 test("a client of an exit gateway uses services, and sends no service address there", async () => {

@@ -76,7 +76,7 @@ describe.each([
       findings: Finding[];
     };
     const found = findings.filter(({ code }) => code === "flood-filter").map(({ what }) => what);
-    expect(found.join()).toContain(mode === "xdp" ? "runs in XDP on eth0" : "runs in nftables");
+    expect(found.join()).toContain(mode === "xdp" ? "is running in XDP on eth0" : "is running in nftables");
     await flood.stop();
     await expectPeerKnown();
   });
