@@ -116,7 +116,7 @@ describe("a default mesh", () => {
     // The kernel keeps one a port, for two minutes.
     await lab.ok("h1", "nft", "flush", "map", "bridge", "weave", "spoofing.refused4");
     expect(await reaches()).toBe(false);
-    expect(await trace()).toMatchObject({ status: 1, stdout: expect.stringContaining(`from MAC ${otherMac}`) });
+    expect(await trace()).toMatchObject({ status: 1, stdout: expect.stringContaining(`from MAC address ${otherMac}`) });
     await lab.ok("h1", "weave", "attach", "--allow-address", otherMac, "--allow-address", floating, id);
     await lab.ok("h1c1", "ip", "link", "set", "ethwe", "address", otherMac);
     await until(reaches, { what: "the allowed MAC to reach the other host" });
