@@ -59,7 +59,8 @@ describe.each([20, 28] as const)("Docker %i", (release) => {
     expect(await dig(client, "+noall +additional SRV _http._tcp.web.weave.internal")).toMatch(
       /^\S+\s.*A\s247\.67\.\S+$/,
     );
-    expect(await lab.warnings("h1")).not.toContain("service");
+    // The advice on DNS for an old Docker mentions a Compose service, which is unrelated.
+    expect(await lab.warnings("h1")).not.toMatch(/(?<!Compose )service/);
   });
 
   test("the status warns of a network of the host inside the service range", async () => {
