@@ -290,7 +290,7 @@ test("doctor and trace find a client whose rules were flushed", async () => {
   );
   expect(await answersInJob(web)).toBe("-");
   const { status, stdout } = await attempt("h1", "weave doctor");
-  expect([status, stdout]).toEqual([1, expect.stringMatching(/weave_services inside these containers: job\b/)]);
+  expect([status, stdout]).toEqual([1, expect.stringMatching(/weave_services table inside these containers: job\b/)]);
   expect(await traced("job web:80")).toEqual([1, "web service_address", "blue reachable", "green reachable"]);
   await sh("h1", "docker restart -t0 job");
   await lab.settled();

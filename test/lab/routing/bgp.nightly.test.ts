@@ -12,6 +12,7 @@ import { run } from "../../../host/run.ts";
 import { type ScratchNamespace, scratchNamespace } from "../../../host/testing/scratch-namespace.ts";
 import { ipBatch } from "../../../weave-cli/lab/ip-batch.ts";
 import { labKill } from "../../../weave-cli/lab/power.ts";
+import { blocksOf } from "../../markdown.ts";
 import { approveRoute } from "../support/admin.ts";
 import { addressOf, netnsOf } from "../support/datapath/fast-path-lab.ts";
 import { type LabProgram, type MeshLab, meshLab, programOf, trustedUnderlay, until } from "../support/mesh-lab.ts";
@@ -26,7 +27,7 @@ const client = "192.168.9.7";
 
 /** The guide's first block of code with this text. */
 function block(text: string): string {
-  const found = guide.split("```\n").find((part, at) => at % 2 === 1 && part.includes(text));
+  const found = blocksOf(guide).find((one) => one.text.includes(text))?.text;
   if (found === undefined) throw new Error(`docs/guides/bgp.md has no block with ${text}`);
   return found;
 }
