@@ -1,4 +1,4 @@
-/** What an `rm` command prints, and its exit status, when some of its names fail. */
+/** Tests the output and exit status of an `rm` command when some of its names fail. */
 import { afterEach, expect, test, vi } from "vitest";
 import { WeaveError } from "../base/error.ts";
 import { allOrNothing, removeAndPrint } from "./remove-each.ts";

@@ -7,7 +7,7 @@ import { version, withVersion } from "../package/built.ts";
 import { edits } from "./additions.ts";
 import { copyEdited } from "./install.ts";
 
-/** What a router of each release reports. */
+/** The values that a router reports, by release. */
 export const releases = {
   current: { version, featureLevel },
   next: { version: `1${version}`, featureLevel: featureLevel + 1 },

@@ -21,7 +21,7 @@ import type { Step } from "./step.ts";
 
 type Options = ApplyOptions & WaitOptions & { readonly file: readonly string[]; readonly dryRun?: boolean };
 
-/** What a plan reports besides its changes and their effect. Manifests have these fields too, for `--json`. */
+/** The pending settings, untrusted hosts and warnings of a plan. Manifests have these fields too, for `--json`. */
 type Remarks = Omit<MeshFilePlan, "steps">;
 const noRemarks: Remarks = { waiting: [], untrusted: [], warnings: [] };
 
