@@ -174,6 +174,8 @@ export interface MeshContext extends SharingDeps {
    */
   readonly settings: () => { readonly range: Cidr; readonly defaultSubnet: Cidr; readonly isRouted: boolean };
   readonly request: RequestIpam;
+  /** Whether another running host has this host's identity. Requests for addresses fail until that host is gone. */
+  readonly isFenced: () => boolean;
   /**
    * Resolves when the mesh has an address ring. In a new mesh with a password, that happens only when all hosts have
    * met.

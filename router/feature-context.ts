@@ -25,7 +25,7 @@ export function meshContextOf(
   config: Pick<RouterConfig, "range" | "defaultSubnet" | "mode">,
   { revisions, watchValues, watchSurvey }: MeshChanges,
 ): MeshContext {
-  const { self, idOf, members, ipam } = core.machines;
+  const { self, idOf, members, ipam, mesh } = core.machines;
   let last = { topology: core.topology(), present: presentIn(core.topology()) };
   /**
    * Returns the Kubernetes cluster in which the host has the node role: it is a node there, and keeps its own router. A
@@ -50,6 +50,7 @@ export function meshContextOf(
       return { range, defaultSubnet: defaultSubnet ?? range, isRouted: mode === "routed" };
     },
     request,
+    isFenced: () => mesh.isFenced,
     awaitRing: (signal) => request({ kind: "prime" }, ringTimeoutMs, signal),
     ownership: () => ipam.ownership(),
     addressUsers: () => ipam.addressUsers(),

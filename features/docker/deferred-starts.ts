@@ -5,6 +5,7 @@
  */
 import * as v from "valibot";
 import type { Controller } from "../../base/controller.ts";
+import { WeaveError } from "../../base/error.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { isSameJson, jsonIn, messageIn } from "../../base/json/values.ts";
 import { event } from "../../base/machine.ts";
@@ -19,7 +20,7 @@ import type { FeatureContext } from "../feature.ts";
 import type { DockerAdapter } from "./adapter.ts";
 import { dockerRefusal } from "./error.ts";
 
-interface Deps extends Pick<FeatureContext, "store" | "clock" | "controllers" | "event"> {
+interface Deps extends Pick<FeatureContext, "store" | "clock" | "controllers" | "event" | "isFenced"> {
   readonly overlay: Pick<ContainerOverlay, "endpoints" | "containers" | "held">;
   readonly adapter: DockerAdapter;
   readonly api: DockerApi;
@@ -258,6 +259,9 @@ export class DeferredStarts {
       for (let pass = 0; this.#due.length > 0 && mayGoOn(); pass++) {
         const containers = await this.#inspectDue(round);
         if (pass > 0 && containers.length > 0) await clock.sleep(retryMs);
+        // Every start would fail now, but this ends by itself. The controller keeps trying, instead of giving them up.
+        if (containers.length > 0 && this.#deps.isFenced())
+          throw new WeaveError("ROUTER_FENCED", "another host is using this host's identity");
         round.hasCollided = false;
         for (const container of inStartOrder(containers)) if (mayGoOn()) await this.#takeTurn(container, round);
         await this.#awaitRequests(round);

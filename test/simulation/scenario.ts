@@ -176,8 +176,12 @@ function enactWithRuntimes(world: World, { steps, healAt }: Scenario): void {
     world,
     steps.some((step) => "runtime" in step && step.runtime.kind === "reboot"),
   );
-  for (const { index } of world.hosts) world.time.schedule(100 * index, () => world.launch(world.host(index)));
-  for (const step of steps) if ("runtime" in step) world.time.schedule(step.at, () => host.take(step.runtime));
+  for (const { index, launch } of world.hosts)
+    if (!launch.spare) world.time.schedule(100 * index, () => world.launch(world.host(index)));
+  for (const step of steps) {
+    if ("runtime" in step) world.time.schedule(step.at, () => host.take(step.runtime));
+    else if ("fault" in step) world.time.schedule(step.at, () => strike(world, step.fault));
+  }
   world.time.runUntil(healAt);
   host.settle();
 }

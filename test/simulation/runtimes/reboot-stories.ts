@@ -1,6 +1,7 @@
 /** Short scenarios about deferred starts, for reboots.test.ts and the mutants. */
 import type { Millis } from "../../../base/time.ts";
-import { runtimeScenario } from "./draw.ts";
+import type { Scenario } from "../scenario.ts";
+import { runtimeScenario, workFromMs } from "./draw.ts";
 import { type Command, networkNames, type RuntimeWork, type Settings } from "./work.ts";
 
 type Work = readonly (readonly [afterMs: Millis, RuntimeWork])[];
@@ -37,6 +38,15 @@ function afterEachCut(times: readonly Millis[], work: (afterMs: Millis) => Work)
 /** Docker's API answers a little more than 2 s after a power cut, and the router's starts take about a second. */
 const duringStarts = [1_500, 2_100, 2_200, 2_300, 2_450, 2_600];
 
+/** Adds a copy of h1's disk, which boots on a spare machine before h1's containers start, and runs for 10 s. */
+function withCopy(scenario: Scenario, afterMs: Millis): Scenario {
+  const copy = { at: workFromMs + afterMs, fault: { kind: "clone", host: 0, onto: 2, forMs: 10_000 } } as const;
+  const launches = scenario.launches.concat(
+    scenario.launches.slice(0, 1).map((h1) => ({ ...h1, spare: true, targets: ["h2"] })),
+  );
+  return { ...scenario, launches, steps: [...scenario.steps, copy] };
+}
+
 export const rebootStories = (seed: number) => ({
   "a power cut, and a restart of dockerd": runtimeScenario(seed, [
     ...containers,
@@ -58,6 +68,14 @@ export const rebootStories = (seed: number) => ({
     [8_000, { ...powerCut, deferredStarts: "on" }],
     [12_000, { kind: "events-end" }],
   ]),
+  "a copy of the disk boots at the same time": withCopy(
+    runtimeScenario(seed, [
+      ...containers,
+      [4_000, { ...powerCut, dockerAfterMs: 5_000 }],
+      [60_000, { kind: "events-end" }],
+    ]),
+    5_000,
+  ),
   "router crashes during the deferred starts": runtimeScenario(seed, [
     ...containers,
     ...afterEachCut([0, 5, 20, 100, 200], (afterMs) => [

@@ -33,6 +33,11 @@ describe.each(isFull ? releases : releases.slice(0, 1))("$release", ({ seed }) =
     expect((await play(story))["address changed"]).toBeUndefined();
   });
 
+  test("containers wait while a copy of the disk uses the host's identity, and start when it is gone", async () => {
+    const events = await play("a copy of the disk boots at the same time");
+    expect([events["fenced"], events["addresses kept across a reboot"]]).toEqual([expect.any(Number), 3]);
+  });
+
   test("a container that Docker restarts during the deferred starts costs no address", async () => {
     const events = await play("a container that exits while others wait");
     const collisions = (events["start by policy deferred"] ?? 0) + (events["start by router deferred"] ?? 0);
