@@ -134,7 +134,7 @@ check_tun() {
 open_namespaces() {
   for process in /proc/[0-9]*; do
     # Skip the user's containers, which could forge the marker. They have PID namespaces of their own.
-    # shellcheck disable=SC3067 # dash, bash and BusyBox all have -O
+    # shellcheck disable=SC3013,SC3067 # dash, bash and BusyBox all have -ef and -O
     [ -O "$process" ] && [ -e "$process/root$marker/mnt" ] && [ "$process/ns/pid" -ef /proc/self/ns/pid ] || continue
     # The process may exit at any moment. Virtual hosts have a copy of the marker, but other mount namespaces.
     { read -r id <"$process/root$marker/mnt" && command exec 7<"$process/ns/user" 8<"$process/ns/mnt"; } 2>/dev/null || continue
