@@ -241,9 +241,18 @@ export class Operator {
   /** Follows the advice of `weave status` on an admin when no host has a ring. */
   #reviewRing(): void {
     const { healed, runningHosts } = this.#world;
-    if (!healed || runningHosts.some((host) => !host.ejected && host.ipam?.range)) return;
+    if (!healed || runningHosts.some((host) => host.ipam?.range)) return;
     const [admin] = this.#runningAdmins();
-    if (admin?.router?.status().founding?.isLost) this.#command(admin, { kind: "found" });
+    if (!admin?.router?.status().founding?.isLost) return;
+    // An ejected host that still has the old ring cannot return to the new one, so it is reset and joins again.
+    for (const host of this.#world.hosts.filter(({ ipam }) => ipam?.range)) {
+      this.ejections.delete(host.identity.key);
+      this.#eject(host, 0);
+      host.powerCut(false);
+      host.replace();
+      this.#uninvited.add(host);
+    }
+    this.#command(admin, { kind: "found" });
   }
 
   /** Follows the advice of `weave status` on an admin whose takeover waits for a host that is gone for good. */

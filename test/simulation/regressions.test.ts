@@ -91,6 +91,15 @@ it("a mesh that has lost every copy of its ring can found another", async () => 
   expect(outcome).toMatchObject({ violations: [], eventsByName: { "ring-known": 4 } });
 });
 
+it("a mesh founds another ring if only an ejected host has the old one", async () => {
+  const outcome = await outcomeOf({ hosts: [{}, {}, {}], healAt: 12_000 }, [
+    { at: 110, fault: { kind: "snapshot", host: 1, containers: "gone", afterMs: 4_000, forMs: 2_000 } },
+    { at: 2_000, work: { kind: "eject", host: 2, releaseSeconds: 86_400 } },
+    { at: 4_000, fault: { kind: "remove", host: 0, by: 1, afterMs: 4_000, leaves: false } },
+  ]);
+  expect(outcome).toMatchObject({ violations: [], eventsByName: { "ring-known": 6 } });
+});
+
 it("an admin without a ring does not found another while a member is away, and does not wait for a lost admin", () => {
   const world = runningFor(8_000, alike(3));
   const [founder, heir, member] = world.hosts as readonly [Host, Host, Host];
