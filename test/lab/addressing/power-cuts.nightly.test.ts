@@ -125,7 +125,8 @@ describe("30 containers", () => {
     report("deferred starts on, until all 30 answer", since);
     expect(await addresses()).toEqual(before);
     expect(await lab.sh("h1", `docker inspect -f {{.RestartCount}} ${all.join(" ")} | sort -u`)).toBe("0");
-    expect(await lab.warnings("h1")).not.toContain("container");
+    // With an older Docker, the containers on the separate network have a warning about their first DNS queries.
+    expect(await lab.warnings("h1")).not.toMatch(/^(?!.*Docker is older than version 28).*container/m);
     expect(await lab.addressChanges("h1")).toBe("");
   });
 
