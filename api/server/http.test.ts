@@ -74,6 +74,22 @@ test.each([
   expect((await connection.toArray()).join("")).toContain(message);
 });
 
+test.each([
+  ["a long URL", `GET /v1/status?${"x".repeat(4_000_000)}`, "the URL and headers are larger than 1048576 bytes"],
+  ["no HTTP", "?".repeat(4_000_000), "the request is not valid HTTP"],
+])("a client that sends %s before it reads gets the error", async (_, line, message) => {
+  const connection = connect(socket);
+  await new Promise((resolve, reject) => {
+    connection.on("error", reject);
+    connection.write(`${line} HTTP/1.1\r\nHost: weave\r\n\r\n`, (error) =>
+      error ? reject(error) : resolve(undefined),
+    );
+  });
+  const [head, body = ""] = (await connection.toArray()).join("").split("\r\n\r\n");
+  expect(head).toContain("application/problem+json");
+  expect(JSON.parse(body)).toMatchObject({ status: 400, detail: expect.stringContaining(message) });
+});
+
 test("openapi.yaml is as routes.ts has the API", () => {
   const file = readFileSync(new URL("../openapi.yaml", import.meta.url), "utf8");
   expect(file, "run: node api/generate-openapi.ts").toBe(openApi());

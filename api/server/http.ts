@@ -9,6 +9,7 @@
 import { once } from "node:events";
 import { chmodSync, chownSync, readFileSync, rmSync } from "node:fs";
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
+import type { Duplex } from "node:stream";
 import { WeaveError } from "../../base/error.ts";
 import { escapeControls } from "../../base/printable.ts";
 import { isServed } from "../../base/unix-socket.ts";
@@ -22,10 +23,7 @@ const { createServer } = process.getBuiltinModule("node:http");
 
 const connectionsMax = 256;
 const requestMs = 10_000;
-/**
- * The maximum size of URL and headers. It fits the longest parameters, at up to 12 percent-encoded bytes for each
- * character. Node itself refuses a larger request, without an RFC 9457 problem in the body.
- */
+/** The maximum size of URL and headers. It fits the longest word, or the longest list of ordinary names. */
 const headerBytesMax = 1024 * 1024;
 /** A client of the event stream is disconnected when more than this many bytes wait for it. */
 const unreadBytesMax = 1024 * 1024;
@@ -42,9 +40,33 @@ export function createApiServer(handlers: Partial<Handlers>, onFault: (error: un
     },
     answererOf(handlers, onFault),
   );
+  server.on("clientError", refuseUnread);
   checkTimeLimitsWhileConnected(server, 2_000);
   server.maxConnections = connectionsMax;
   return server;
+}
+
+/**
+ * Answers a request that Node could not read. Node's own response has no body, and a client that is still sending never
+ * sees it, because Node closes the connection at once.
+ */
+function refuseUnread({ code, message }: NodeJS.ErrnoException, socket: Duplex): void {
+  if (!code?.startsWith("HPE_")) {
+    if (code === "ERR_HTTP_REQUEST_TIMEOUT" && socket.writable)
+      socket.write("HTTP/1.1 408 Request Timeout\r\nconnection: close\r\n\r\n");
+    socket.destroy();
+    return;
+  }
+  // The parser repeats its error for each further part of the request.
+  if (!socket.writable) return;
+  const reason =
+    code === "HPE_HEADER_OVERFLOW"
+      ? `the URL and headers are larger than ${headerBytesMax} bytes`
+      : `the request is not valid HTTP: ${message}`;
+  const body = `${JSON.stringify(problemOf(apiError("API_REQUEST_INVALID", reason), 400))}\n`;
+  const headers = `content-type: application/problem+json\r\ncontent-length: ${Buffer.byteLength(body)}\r\nconnection: close`;
+  socket.end(`HTTP/1.1 400 Bad Request\r\n${headers}\r\n\r\n${body}`);
+  setTimeout(() => socket.destroy(), requestMs).unref();
 }
 
 /** Returns the request listener of an HTTP server that serves `handlers`. Errors without a code go to `onFault`. */

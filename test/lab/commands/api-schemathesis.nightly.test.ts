@@ -48,8 +48,6 @@ test("Schemathesis finds no response that differs from the description", { timeo
     ...excludedPaths.map((path) => `--exclude-path=${path}`),
     // This check expects every valid text to be accepted, but no schema can require that a name exists.
     "--exclude-checks=positive_data_acceptance",
-    // Its longest list of addresses makes a URL above the server's limit, and the server hangs up while the URL is still being sent.
-    "--exclude-name=DELETE /v1/names",
     "--no-color",
     "--request-timeout=5",
     "--generation-database=none",
