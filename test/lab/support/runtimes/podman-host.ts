@@ -34,9 +34,9 @@ export async function podman5Configure(lab: MeshLab, host: string, directory: st
   const installer = fileURLToPath(new URL("podman-5.sh", import.meta.url));
   const programs = (await run("sh", [installer], { timeoutMs: 280_000 })).stdout.trim();
   const own = join(directory, host, "podman-5");
-  // A router may run the machine's podman 4 between the two mounts below. By default podman 5 would then take that one's empty database.
-  const more = `helper_binaries_dir = ["${programs}"]
-database_backend = "sqlite"
+  // A router may run the machine's podman 4 between the two mounts below. It would create an empty database, and the
+  // file by which podman 5 knows that it has already handled a reboot. It cannot parse `append`, and so exits first.
+  const more = `helper_binaries_dir = ["${programs}", {append = false}]
 [network]
 network_backend = "netavark"
 netavark_plugin_dirs = ["${own}"]
