@@ -8,13 +8,7 @@ export const hasHistory = git("rev-parse", "--is-shallow-repository") === "false
 /**
  * The tag of the newest release before HEAD, so that no release is compared with itself. Without one, the baseline of the
  * formats: the last commit that changed this file. So until the first tag, a commit that breaks a format also edits this file.
- * The baseline has the formats of 0.3.0, the first release, which has feature level 1.
- * It includes the stable core of the command line.
- * It stores the keys that an admin has confirmed as `trusted/KEY/NAME`.
- * Its mesh files have `version: 1`.
- * It uses `removed` both as the state of a removed host and as the close code that rejects it.
- * Its ring records of members have the key `transfer/...`, and its survey messages are called queries.
- * Its nftables chains for allowlists are called `evaluate` and `blocked`.
+ * The baseline has the formats and the stable core of 0.3.0, the first release, which has feature level 1.
  */
 export function previousRelease(): string {
   const tags = git("tag", "--merged=HEAD", "--no-contains=HEAD", "--sort=-version:refname").split("\n");
