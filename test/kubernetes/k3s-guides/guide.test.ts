@@ -194,7 +194,9 @@ test(
     await soon(async () => expect(await secret()).not.toBe(stolen));
     await thief.ok("systemctl stop thief; weave reset --force");
     await steal("again");
-    await soon(async () => expect(await thief.ok("weave status 2>&1 || true")).toMatch(/invitation has expired, was removed/));
+    await soon(async () =>
+      expect(await thief.ok("weave status 2>&1 || true")).toMatch(/invitation has expired, was removed/),
+    );
     await world.remove("copy");
   },
 );
