@@ -169,7 +169,7 @@ test("a container can change the path MTU only of the path to itself", async () 
     return [await mtuTo(`10.32.0.${last}`), await mtuTo(`fd00:77::a20:${last}`)];
   };
   expect(await report(3)).toEqual([undefined, undefined]);
-  expect(await report(1)).toEqual(["600", "1300"]);
+  expect(await report(1)).toEqual(["1290", "1300"]);
 });
 
 test("a container does not keep another one from taking its address", async () => {

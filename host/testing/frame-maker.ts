@@ -32,7 +32,7 @@ def router(source):
 # That a packet was too big on its way (ICMP errors hold its beginning).
 def too_big(about_source, about_target):
     about = struct.pack("!BBHHHBBH4s4s", 0x45, 0, 28, 0, 0, 64, 1, 0, ip(about_source), ip(about_target)) + bytes(8)
-    message = struct.pack("!BBHHH", 3, 4, 0, 0, 600) + about
+    message = struct.pack("!BBHHH", 3, 4, 0, 0, 1290) + about
     return message[:2] + struct.pack("!H", checksum(message)) + message[4:]
 def too_big6(source, target, about_source, about_target):
     about = struct.pack("!IHBB", 0x60000000, 8, 58, 64) + ip(about_source) + ip(about_target) + bytes([128]) + bytes(7)
