@@ -105,14 +105,31 @@ def send(ingress, device, own, forged, victim, nextHop):
         time.sleep(0.1)
 
 
+def is_defused(name, offload, frame):
+    """Whether the checksum neither was nor would be written where the sender wanted it.
+
+    Some kernels move it to its own field, or cancel the offload, when the frame leaves its sender's namespace.
+    """
+    is_pending, start, offset = struct.unpack("<B5xHH", offload)
+    written_at = start + offset if is_pending & 1 else None
+    if name.endswith(b"/checksum on the port"):
+        return written_at in (None, sum(IN_UDP_CHECKSUM)) and frame[36:38] == struct.pack("!H", 53)
+    if name.endswith(b"/checksum on the target"):
+        source, advertised = frame[22:38], frame[62:78]
+        return written_at is None and advertised == source
+    return False
+
+
 def watch():
     port = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, 0)
+    port.setsockopt(SOL_PACKET, PACKET_VNET_HDR, 1)
     port.bind(("ethwe", 3))
     print("ready", flush=True)
     while True:
-        frame, (_, _, direction, *_) = port.recvfrom(2000)
+        received, (_, _, direction, *_) = port.recvfrom(2000)
+        offload, frame = received[:10], received[10:]
         found = re.search(rb"<([\w ',-]+/[\w -]+)>", frame)
-        if found and direction != socket.PACKET_OUTGOING:
+        if found and direction != socket.PACKET_OUTGOING and not is_defused(found[1], offload, frame):
             print(found[1].decode(), frame[6:12].hex(":"), sep="\t", flush=True)
 
 
