@@ -259,7 +259,7 @@ export class DeferredStarts {
       for (let pass = 0; this.#due.length > 0 && mayGoOn(); pass++) {
         const containers = await this.#inspectDue(round);
         if (pass > 0 && containers.length > 0) await clock.sleep(retryMs);
-        // Every start would fail now, but this ends by itself. The controller keeps trying, instead of giving them up.
+        // Every start fails while the host is fenced. The controller retries after this error, so no container is given up.
         if (containers.length > 0 && this.#deps.isFenced())
           throw new WeaveError("ROUTER_FENCED", "another host is using this host's identity");
         round.hasCollided = false;
@@ -350,7 +350,7 @@ export class DeferredStarts {
       );
     }
     // Do not count a failure that the router may have caused, by refusing this container or one that it needs.
-    if (round.hasCollided) return;
+    if (round.hasCollided || this.#deps.isFenced()) return;
     round.failures.set(id, (round.failures.get(id) ?? 0) + 1);
     if ((round.failures.get(id) ?? 0) < failuresMax) return;
     this.#deps.event(event("warn", "docker-container-not-started", { container: name, reason }));
