@@ -74,6 +74,12 @@ test.each([
   expect((await connection.toArray()).join("")).toContain(message);
 });
 
+test("a malformed body ends the connection, and with it the handler", async () => {
+  const connection = connect(socket);
+  connection.write("POST /v1/connect HTTP/1.1\r\nHost: weave\r\nTransfer-Encoding: chunked\r\n\r\n???");
+  expect((await connection.toArray()).join("")).toBe("");
+});
+
 test.each([
   ["a long URL", `GET /v1/status?${"x".repeat(4_000_000)}`, "the URL and headers are larger than 1048576 bytes"],
   ["no HTTP", "?".repeat(4_000_000), "the request is not valid HTTP"],

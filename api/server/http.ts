@@ -23,7 +23,7 @@ const { createServer } = process.getBuiltinModule("node:http");
 
 const connectionsMax = 256;
 const requestMs = 10_000;
-/** The maximum size of URL and headers. It fits the longest word, or the longest list of ordinary names. */
+/** The maximum size of URL and headers. It fits a list of 1,000 DNS names. */
 const headerBytesMax = 1024 * 1024;
 /** A client of the event stream is disconnected when more than this many bytes wait for it. */
 const unreadBytesMax = 1024 * 1024;
@@ -40,7 +40,10 @@ export function createApiServer(handlers: Partial<Handlers>, onFault: (error: un
     },
     answererOf(handlers, onFault),
   );
-  server.on("clientError", refuseUnread);
+  // A connection has only one request. Once its handler runs, an error must not add a second response.
+  const withRequest = new WeakSet<Duplex>();
+  server.on("request", ({ socket }) => withRequest.add(socket));
+  server.on("clientError", (error, socket) => refuseUnread(error, socket, withRequest.has(socket)));
   checkTimeLimitsWhileConnected(server, 2_000);
   server.maxConnections = connectionsMax;
   return server;
@@ -50,8 +53,8 @@ export function createApiServer(handlers: Partial<Handlers>, onFault: (error: un
  * Answers a request that Node could not read. Node's own response has no body, and a client that is still sending never
  * sees it, because Node closes the connection at once.
  */
-function refuseUnread({ code, message }: NodeJS.ErrnoException, socket: Duplex): void {
-  if (!code?.startsWith("HPE_")) {
+function refuseUnread({ code, message }: NodeJS.ErrnoException, socket: Duplex, hasHandler: boolean): void {
+  if (hasHandler || !code?.startsWith("HPE_")) {
     if (code === "ERR_HTTP_REQUEST_TIMEOUT" && socket.writable)
       socket.write("HTTP/1.1 408 Request Timeout\r\nconnection: close\r\n\r\n");
     socket.destroy();
