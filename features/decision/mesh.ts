@@ -113,7 +113,10 @@ export function networkName({ networks }: MeshModel, number: number): string {
   return networks.find((network) => network.number === number)?.name ?? String(number);
 }
 
-/** Returns a snapshot in which these endpoints hold their addresses, whichever containers hold them now. */
+/**
+ * Returns a snapshot in which these endpoints hold their addresses, whichever containers hold them now, and to whichever
+ * hosts the ring has given them since.
+ */
 export function withEndpoints(snapshot: Snapshot, endpoints: readonly MeshInterface[]): Snapshot {
   const mesh = snapshot.get(meshState);
   const addedAt = (address: string) =>
@@ -127,6 +130,11 @@ export function withEndpoints(snapshot: Snapshot, endpoints: readonly MeshInterf
     },
     recordedAt: (host, address) => endpoints.find((added) => added.host === host && added.egressAddress === address),
     hostAddressAt: (address) => (addedAt(address) ? undefined : mesh.hostAddressAt(address)),
+    isOwner: (host, address) => {
+      const isOwner = mesh.isOwner(host, address);
+      const added = endpoints.find(({ addresses }) => addresses.includes(address));
+      return added === undefined || isOwner === undefined ? isOwner : added.host === host;
+    },
     interfacesOf: (endpoint) => (endpoints.includes(endpoint) ? [endpoint] : mesh.interfacesOf(endpoint)),
   });
 }

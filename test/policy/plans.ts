@@ -1,4 +1,4 @@
-/** Plans a change of policies for recorded flows, in a mesh whose only rules are the policies. */
+/** Plans a change of policies for recorded flows, in a mesh whose only rules are the policies, and optionally the source checks. */
 
 import type { RecordedFlowView } from "../../api/mesh-map.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -10,6 +10,7 @@ import { Snapshot } from "../../features/decision/snapshot.ts";
 import { effectsOf, type PlanEffect } from "../../features/plan/effect.ts";
 import { policyContribution } from "../../features/policy/decision.ts";
 import type { Objects } from "../../features/policy/objects/objects.ts";
+import { sourcesContribution } from "../../features/sources/decision.ts";
 import { announcedRoutes } from "../../features/subnet-routes/route-denials.ts";
 import { connectionsIn } from "../../features/suggest/connections.ts";
 import { confinedHosts, inForce, recordOf } from "./suggestions.ts";
@@ -20,7 +21,14 @@ const uplink = ["203.0.113.1/24", "2001:db8:f::1/64"].map((prefix) => ({
   prefix: prefix as Prefix,
 }));
 
-function snapshotOf(objects: Objects, hasFacts: boolean): Snapshot {
+interface MeshOptions {
+  /** Whether the hosts have reported their addresses. The default is true. */
+  readonly hasFacts?: boolean;
+  /** The host that now owns the whole ring. With this option, hosts also check the sources of packets. */
+  readonly ringOwner?: string;
+}
+
+function snapshotOf(objects: Objects, { hasFacts = true, ringOwner }: MeshOptions): Snapshot {
   const { model, readings = [] } = policyContribution(() => ({ mesh: objects, cluster: undefined }), {
     domain,
     replicasOf: () => [],
@@ -37,27 +45,27 @@ function snapshotOf(objects: Objects, hasFacts: boolean): Snapshot {
     interfacesOf: (endpoint) => [endpoint],
     hostAddressAt: () => undefined,
     addressesOf: () => [],
-    isOwner: () => undefined,
+    isOwner: (host) => (ringOwner === undefined ? undefined : host === ringOwner),
   };
+  const sourceChecks = ringOwner === undefined ? undefined : sourcesContribution(() => undefined).model;
   const empty = new Snapshot(() => undefined);
   const parts = new Map(readings.map(({ part, read }) => [part, read(empty)]))
-    .set(models, model ? [model] : [])
+    .set(models, [sourceChecks ?? [], model ?? []].flat())
     .set(meshState, mesh)
     .set(announcedRoutes, { routes: [] })
     .set(interfaceFacts, hasFacts ? { addresses: uplink, containers: [] } : undefined);
   return new Snapshot((part) => parts.get(part));
 }
 
-/** @param hasFacts whether the hosts have reported their addresses */
 export function effectsOn(
   flows: readonly RecordedFlowView[],
   before: Objects,
   after: Objects,
-  hasFacts = true,
+  options: MeshOptions = {},
 ): readonly PlanEffect[] {
   const change = {
-    before: snapshotOf(before, hasFacts),
-    after: snapshotOf(after, hasFacts),
+    before: snapshotOf(before, options),
+    after: snapshotOf(after, options),
     isOfPolicies: true,
     mayAllow: () => false,
   };

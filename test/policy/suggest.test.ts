@@ -406,8 +406,17 @@ describe("a plan", () => {
 
   test("says that a verdict is unknown if a host's facts are missing", () => {
     const flows = [flow(web, outside("internet", "192.0.2.1"), "tcp/443")];
-    expect(effectsOn(flows, admitting(), admitting("10.0.0.0/8"), false)).toMatchObject([
+    expect(effectsOn(flows, admitting(), admitting("10.0.0.0/8"), { hasFacts: false })).toMatchObject([
       { kind: "unknown", view: { reason: "host_facts" } },
+    ]);
+  });
+
+  test("judges a stopped container by the policies after its address has moved to another host", () => {
+    const flows = [flow(container("build", 7, { app: "build" }, { host: "3", ended: true }), web, "tcp/80")];
+    const [open, moved] = [inForce({}), { ringOwner: "1" }];
+    expect(effectsOn(flows, open, open, moved)).toEqual([]);
+    expect(effectsOn(flows, open, admitting(), moved)).toMatchObject([
+      { kind: "denied", view: { reason: "policy_ingress" } },
     ]);
   });
 
