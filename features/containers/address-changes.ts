@@ -34,7 +34,10 @@ export type ChangeCause =
   /** The container differs from its predecessor in its namespace, or in these labels that policies select. */
   | { readonly kind: "namespace" }
   | { readonly kind: "labels"; readonly keys: readonly string[] }
-  /** The lease had ended: `--ip` or a full subnet gave the address to another container or host. */
+  /**
+   * The lease had ended: `--ip` or a full subnet gave the address to another container or host, or the router withheld
+   * it because its store was outdated.
+   */
   | { readonly kind: "taken" }
   /** The lease was intact, but the router did not know which container was asking for an address. */
   | { readonly kind: "unidentified" };
@@ -100,7 +103,7 @@ function explain(
         `put frequently changing values in labels that no policy selects, or ${fix}`,
       ];
     case "taken":
-      return ["the old address was reassigned while the container was stopped", fix];
+      return ["the old address was reassigned or withheld while the container was stopped", fix];
     case "unidentified":
       if (runtime?.kind === "docker")
         return [

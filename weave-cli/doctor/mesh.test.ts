@@ -101,9 +101,14 @@ test.each<[string, DoctorMeshFacts, RegExp[]]>([
     [/^fail identity: on the copy/],
   ],
   [
-    "a clone of this host, and not that it gives no addresses besides",
+    "a clone that has dialled this host, and how long that is reported",
+    facts({}, { connections: [connection({ state: "failed", outbound: false, reasonCode: "cloned-identity" })] }),
+    [/^fail identity: on the copy.* clears two minutes after/],
+  ],
+  [
+    "a clone of this host, without the failed checks that follow from it",
     facts(
-      { ready: { ready: false, checks: [{ name: "addresses", ok: false, detail: "fenced" }] } },
+      { ready: { ready: false, checks: ["addresses", "starts"].map((name) => ({ name, ok: false, detail: "" })) } },
       { router: { version: "1.0.0", warnings: [], excluded: null, fenced: "seen at a and b" } },
     ),
     [/^fail identity/],

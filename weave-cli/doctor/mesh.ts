@@ -183,7 +183,7 @@ function floodFilter({ datapath: { floodFilter: filter } }: StatusView): readonl
   ];
 }
 
-const identityNext = `on the copy, run ${newIdentityRemedy}. The original host recovers within a minute. After that, start any containers that it refused to attach in the meantime (docker ps --all)`;
+const identityNext = `on the copy, run ${newIdentityRemedy}. The original host recovers within a minute, if it can reach another host. It then starts the containers whose start it deferred; start any others that it refused to attach (docker ps --all)`;
 
 function identity({ router }: StatusView): readonly Finding[] {
   if (router.fenced === null) return [okFinding("identity", "no other host has this host's identity")];
@@ -245,8 +245,8 @@ function readiness({ ready, status }: DoctorMeshFacts): readonly Finding[] {
     )
       return [];
     const [code, why, next] = checks[name] ?? (["router", "traffic may be disrupted", "weave status"] as const);
-    // The finding about the identity already covers this.
-    if (code === "addresses" && status.router.fenced !== null) return [];
+    // The finding about the identity already covers these.
+    if ((code === "addresses" || code === "docker-starts") && status.router.fenced !== null) return [];
     return [holds ? okFinding(code, detail) : fail(code, detail, why, next)];
   });
 }
@@ -254,8 +254,10 @@ function readiness({ ready, status }: DoctorMeshFacts): readonly Finding[] {
 function connectionFinding(connection: ConnectionView, status: StatusView): Finding {
   const { state, outbound, reasonCode, name } = connection;
   const what = failureText(connection);
-  if (reasonCode === "cloned-identity" || reasonCode === "duplicate-id")
-    return fail("identity", what, "two hosts have the same identity, and only one can connect", identityNext);
+  if (reasonCode === "cloned-identity" || reasonCode === "duplicate-id") {
+    const next = outbound ? identityNext : `${identityNext}. This finding clears two minutes after the last attempt`;
+    return fail("identity", what, "two hosts have the same identity, and only one can connect", next);
+  }
   if (!outbound)
     return warn(
       "connection",
