@@ -484,6 +484,7 @@ export class KnownMesh {
       self: this.#self,
       connectionLimit: this.#connectionLimit,
       nameOf: this.#deps.nameOf,
+      isConfined: (peer) => this.isConfined(peer),
       records: this.topology.records,
       routes: this.#routes,
       own: this.own,

@@ -19,7 +19,9 @@ export function candidateEndpoints(
   notBy: PeerKey,
 ): readonly Endpoint[] {
   const found = new Map<string, Endpoint>();
-  const sightings = [...sightingsOf(records, peer, notBy)].sort((a, b) => Number(b.outbound) - Number(a.outbound));
+  const sightings = [...sightingsOf(records, peer, (key) => key !== notBy)].sort(
+    (a, b) => Number(b.outbound) - Number(a.outbound),
+  );
   for (const sighting of sightings) {
     const endpoint = endpointOf(sighting, peer.port);
     if (endpoint && found.size < candidatesMax) found.set(formatEndpoint(endpoint), endpoint);
@@ -30,25 +32,38 @@ export function candidateEndpoints(
 /**
  * Returns the endpoint of the peer's UDP port according to its neighbours' records: the address on which two neighbours
  * agree. Failing that, it is the first address, preferring neighbours that dialled the peer. So a single neighbour that
- * lies, or that is behind a NAT of its own, does not decide.
+ * lies, or that is behind a NAT of its own, cannot overrule two others.
+ *
+ * Confined neighbours count only if no other neighbour sees the peer. They could otherwise misdirect the first frames
+ * of networks that they are not in.
  */
 export function sightedUnderlay(
   records: ReadonlyMap<PeerKey, PeerRecord>,
   peer: PeerRecord,
   self: PeerKey,
+  isConfined: (neighbour: PeerKey) => boolean,
 ): Endpoint | undefined {
+  const sightedBy = (isWitness: (neighbour: PeerKey) => boolean) =>
+    likeliestEndpoint(
+      sightingsOf(records, peer, (key) => key !== self && isWitness(key)),
+      peer.port,
+    );
+  return sightedBy((neighbour) => !isConfined(neighbour)) ?? sightedBy(isConfined);
+}
+
+function likeliestEndpoint(sightings: Iterable<PeerLink>, port: number): Endpoint | undefined {
   const hosts: string[] = [];
   let firstDialled: string | undefined;
-  for (const sighting of sightingsOf(records, peer, self)) {
-    const host = parseHostPort(sighting.remote, peer.port)?.host;
+  for (const sighting of sightings) {
+    const host = parseHostPort(sighting.remote, port)?.host;
     if (host === undefined) continue;
-    if (hosts.includes(host)) return { host, port: peer.port };
+    if (hosts.includes(host)) return { host, port };
     if (sighting.outbound) firstDialled ??= host;
     hosts.push(host);
     if (hosts.length >= candidatesMax) break;
   }
   const host = firstDialled ?? hosts[0];
-  return host === undefined ? undefined : { host, port: peer.port };
+  return host === undefined ? undefined : { host, port };
 }
 
 /**
@@ -63,12 +78,12 @@ export function throughMapping(seen: Endpoint, mapped: Endpoint | undefined): En
 function* sightingsOf(
   records: ReadonlyMap<PeerKey, PeerRecord>,
   peer: PeerRecord,
-  notBy: PeerKey,
+  isWitness: (neighbour: PeerKey) => boolean,
 ): Generator<PeerLink> {
   const guesses: PeerLink[] = [];
   let isSeen = false;
   for (const key of peer.linked) {
-    if (key === notBy) continue;
+    if (!isWitness(key)) continue;
     const neighbour = records.get(key);
     const sighting = neighbour && linkTo(neighbour, peer);
     if (!sighting) continue;

@@ -20,6 +20,7 @@ export interface ViewSources {
   readonly records: ReadonlyMap<PeerKey, PeerRecord>;
   readonly routes: Routes;
   readonly nameOf: (peer: PeerKey) => string;
+  readonly isConfined: (peer: PeerKey) => boolean;
   readonly own: OwnRecord;
   readonly mapped: ReadonlyMap<PeerKey, Endpoint>;
   readonly active: ReadonlyMap<PeerKey, Connection>;
@@ -103,5 +104,5 @@ function underlayOf(sources: ViewSources, record: PeerRecord): Endpoint | undefi
   const remembered = sources.own.remoteOf(record.key);
   const remote = remembered === undefined ? undefined : parseHostPort(linkAddress(remembered), record.port);
   if (remote) return { host: remote.host, port: record.port };
-  return sightedUnderlay(sources.records, record, sources.self);
+  return sightedUnderlay(sources.records, record, sources.self, sources.isConfined);
 }
