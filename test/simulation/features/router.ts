@@ -175,7 +175,8 @@ export class FeatureRouter {
       const isWanted = () => this.drive.isAlive && !isCancelled;
       const wait = (left: Millis) => world.time.after(left, () => isWanted() && host.run(fire));
       const fire = () => {
-        if (host.localNow < dueAt - 0.001) wait(dueAt - host.localNow + 0.01);
+        // Never fire early, not even by a rounding error. Code that sleeps until a deadline would loop within one moment.
+        if (host.localNow < dueAt) wait(dueAt - host.localNow + 0.01);
         else if (isWanted()) run();
       };
       wait(ms);
