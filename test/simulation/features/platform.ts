@@ -34,11 +34,16 @@ const absentPodman: PodmanProgram = {
   watch: notModelled("events without podman"),
 };
 
+/** Returns the date that all features see, in milliseconds since the Unix epoch. */
+export function unixMsOf({ skippedMs, time }: SiteView["world"]): number {
+  return Math.floor(unixStartMs + skippedMs + time.now);
+}
+
 /** `router` is still under construction, so the platform may use it only when it is called. */
 export function simulatedPlatform(site: SiteView, router: RouterView): Platform {
   const { machine, world, runtimes } = site;
   const { inKernel } = router;
-  const unixMs = () => Math.floor(unixStartMs + world.skippedMs + world.time.now);
+  const unixMs = () => unixMsOf(world);
   const ownAddresses = () => machine.addresses().map(({ address }) => ipOf(address));
   const namespaceOf = async ({ netns }: { readonly netns: string }) => netns;
   const cniCheck = notModelled("the parsing of CNI calls");

@@ -3,9 +3,10 @@
  * the hosts agree (`shared-values-checker.ts`). The rules do not use the features' own logic to compute what they expect.
  */
 import { type Cidr, formatCidr, formatIpv4 } from "../../../base/address.ts";
-import type { Millis } from "../../../base/time.ts";
+import { type Millis, never } from "../../../base/time.ts";
 import { numberOf } from "../../../features/networks/network.ts";
 import { wholeOf } from "../../../features/policy/compiler/rule-set.ts";
+import { retentionMs, ServiceAddresses } from "../../../features/services/addresses.ts";
 import { announcements } from "../../../features/subnet-routes/announcement.ts";
 import { routeApprovals } from "../../../features/subnet-routes/approval.ts";
 import { bridgeOf, defaultNetwork } from "../../../host/devices/network-devices.ts";
@@ -15,6 +16,7 @@ import { shownOn } from "../operator.ts";
 import { componentsOf } from "../topology-checker.ts";
 import type { World } from "../world.ts";
 import { hostIsHidden, portsLead, sendersAreKnown } from "./access-rules.ts";
+import { unixMsOf } from "./platform.ts";
 import { domain, type FeatureRouter } from "./router.ts";
 import { servicesLead, translationsIn } from "./service-rules.ts";
 import type { Site } from "./site.ts";
@@ -80,9 +82,15 @@ export function checkAbsence(world: World, sites: readonly Site[]): void {
   const containers = withOwnAddress(containersOf(reader, [reader, ...others])).filter(({ site }) => site !== reader);
   const serviceAddresses = () => reader.router.features.services.table.get().all.map(({ address }) => address);
   const before = serviceAddresses();
+  const stored = Array.from(
+    new ServiceAddresses(reader.router.context.store, reader.router.features.services.block).all.values(),
+  );
+  // After a long outage, the address of a service that nobody declares may be due to expire.
+  const hasExpired = (address: string | undefined) =>
+    stored.some((own) => own.address === address && unixMsOf(world) - (own.retiredAt ?? never) >= retentionMs);
   const check = (when: string) => {
     for (const address of before)
-      if (!serviceAddresses().includes(address))
+      if (!serviceAddresses().includes(address) && !hasExpired(address))
         world.violate(`${when} ${reader.host.name} lost the service address ${address}`);
     for (const text of containers.flatMap((container) => [...forgotten(reader, container)]))
       world.violate(`${when} ${reader.host.name} ${text}`);
