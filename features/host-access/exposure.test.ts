@@ -11,6 +11,7 @@ import type { KernelState } from "../../host/kernel/state.ts";
 import type { IpamReply, IpamRequest } from "../../ipam-crdt/ipam-types.ts";
 import { allocated, range, started } from "../../ipam-crdt/testing/started-world.ts";
 import { ExposedFlag } from "../containers/exposed-flag.ts";
+import { hostOwner } from "../containers/owners.ts";
 import type { FeatureContext } from "../feature.ts";
 import { Networks } from "../networks/host-networks.ts";
 import { TestMesh } from "../testing/test-mesh.ts";
@@ -237,4 +238,12 @@ test("a host that cannot take an address warns without failing the barrier, and 
   machine.underlay = [];
   await machine.mesh.pass(40_000);
   expect([machine.addresses().length, hostAddress.warnings()]).toEqual([1, []]);
+});
+
+test("an address gets its guard first, even if IPAM's notice of it still waits for the disk", async () => {
+  const machine = new Machine();
+  const { expose } = await machine.launch({ isAutomatic: false });
+  machine.world.request(machine.world.node(0), { kind: "allocate", owner: hostOwner, subnet: range }, () => {});
+  expect(await expose()).toHaveLength(1);
+  expect(machine.unguarded()).toEqual([]);
 });

@@ -107,7 +107,8 @@ export class Ingress {
       name: protection,
       warningKind: "protection",
       inputs: {
-        addresses: derived({ ipam }, () => addressesOf(deps), isDeepStrictEqual),
+        // IPAM's revision advances only when the allocation is on disk. A caller of `apply` may have seen it earlier.
+        addresses: derived({ ipam, requests: this.#requests }, () => addressesOf(deps), isDeepStrictEqual),
         isExposed: deps.isExposed,
         hasNodeRole: derived({ members }, () => deps.hasNodeRole(deps.self)),
         published: this.published,
@@ -136,8 +137,8 @@ export class Ingress {
   }
 
   /**
-   * Like `applied`, but also reads `destinations` and the bridges again. Call it before a bridge gets an address, and
-   * after a bridge has lost one.
+   * Like `applied`, but also reads IPAM, `destinations` and the bridges again. Call it before a bridge gets an address,
+   * and after a bridge has lost one.
    */
   apply(): Promise<void> {
     this.#requests.advance();
