@@ -66,6 +66,8 @@ export class OwnershipChecker {
     this.#last.set(host, owned.ranges);
     const lost = minus(last, owned.ranges);
     if (lost.length > 0) this.#losses.push({ host, at: time.now, ranges: lost });
+    // A host that does not know of its ejection may hand its addresses over when it leaves.
+    if (host.ejected && host.leaving) excuses.add("takeover", host, lost);
     if (host.launch.spare) excuses.add("clone", host, owned.ranges);
     else excuses.passOn(host, minus(owned.ranges, last));
   }
