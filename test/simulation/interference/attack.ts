@@ -140,6 +140,8 @@ class Attack {
       attacker.kill();
       attacker.start();
       stopRelaying(attacker);
+      // A founder has no targets, and the other hosts wait for minutes if it has told them that it is full.
+      attacker.request({ kind: "connect", targets: [sites[0].host.name], replace: false }, () => undefined);
       this.#expectWithin(cleanUpMs, () => (this.#connections(only).length > 0 ? [] : ["the attacker cannot connect"]));
       this.#run(checkEveryMs);
     }
