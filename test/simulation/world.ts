@@ -236,7 +236,10 @@ export class World {
     this.#cloned.add(host.identity.key);
     copy.launch = { ...copy.launch, membership: host.launch.membership };
     copy.start();
-    const isConnected = host.router?.status().mesh.connections.some(({ state }) => state === "established") ?? false;
+    // A connection outlives the power cut of its other end by some seconds.
+    const running = new Set(this.runningHosts.map(({ identity }) => identity.key));
+    const connections = host.router?.status().mesh.connections ?? [];
+    const isConnected = connections.some(({ state, peer }) => state === "established" && peer && running.has(peer));
     const isHeard = isConnected && this.network.isSound && !this.hosts.some(({ stopped }) => stopped);
     this.#clones.set(copy, { original: host, launches: host.launches, at: this.time.now, isHeard, given: [] });
   }
