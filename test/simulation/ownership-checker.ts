@@ -5,7 +5,9 @@
 import { formatIpv4 } from "../../base/address.ts";
 import { toHex } from "../../base/bytes.ts";
 import type { Millis } from "../../base/time.ts";
-import { type Range, without } from "../../ipam-crdt/range.ts";
+import { declaredNetworks } from "../../features/networks/mesh-networks.ts";
+import { usableRanges } from "../../ipam-crdt/address-rights.ts";
+import { mergeRanges, type Range, rangeOfCidr, without } from "../../ipam-crdt/range.ts";
 import { common, type Excuses } from "./excuses.ts";
 import type { Host } from "./host.ts";
 
@@ -81,6 +83,8 @@ export class OwnershipChecker {
       if (theirs.mesh !== own.mesh) this.#deps.violate(`${pair} are of different meshes`);
       const shared = own.assigns && theirs.assigns ? common(own.ranges, theirs.ranges) : [];
       if (shared.length === 0) continue;
+      this.#deps.excuses.add("takeover", host, hoarded(shared, host, other));
+      this.#deps.excuses.add("takeover", other, hoarded(shared, other, host));
       const first = this.#deps.excuses.firstUncovered("two owners", [host, other], shared);
       if (first !== undefined) this.#deps.violate(`${pair} both own ${formatIpv4(first)}`);
     }
@@ -95,6 +99,18 @@ function ownedBy(host: Host): Owned {
   const mayAssign = !host.fenced && !(host.ejected && host.leaving);
   const assigns = mayAssign && (ipam.state === "ready" || ipam.state === "unconfirmed");
   return { mesh, ranges: ipam.owned, assigns };
+}
+
+/**
+ * Returns those of the `ranges` that `host` may not use because it is confined, as far as `witness` knows. An admin takes
+ * them back without asking (ipam-crdt/README.md#hoarded-addresses).
+ */
+function hoarded(ranges: readonly Range[], host: Host, { router, identity }: Host): readonly Range[] {
+  if (!router) return [];
+  const separate = declaredNetworks(router.values, identity.key);
+  const usable = usableRanges(router.machines.members.termsOf(host.identity.key), separate);
+  const inSeparate = common(mergeRanges(separate.map(({ subnet }) => rangeOfCidr(subnet))), ranges);
+  return usable === undefined ? [] : minus(inSeparate, usable);
 }
 
 function minus(ranges: readonly Range[], holes: readonly Range[]): readonly Range[] {
