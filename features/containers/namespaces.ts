@@ -84,6 +84,11 @@ const hiddenText =
  */
 const unknown = Symbol();
 /**
+ * Stored in place of a plan during a write. With the old plan there, a change back to that plan would seem to need no
+ * visit, and the namespace would keep the state of the write.
+ */
+const writing = Symbol();
+/**
  * The maximum number of namespaces that are updated concurrently when a change affects many containers. Without a
  * limit, a starting container would have to wait for all these updates.
  */
@@ -188,15 +193,15 @@ export class Namespaces implements Feature {
 
   /** Tries the feature's shortcut (`NamespaceOwner.update`). Returns whether the namespace has the current plan now. */
   async #update(owner: NamespaceOwner, row: EndpointRow, group: readonly EndpointRow[]): Promise<boolean> {
-    const writtenTo = ({ hostInterface }: EndpointRow) => this.#written.get(hostInterface)?.get(owner);
-    const before = writtenTo(row);
-    const isUnchanged = () => group.every((sharing) => writtenTo(sharing) === before);
-    if (owner.update === undefined || before === undefined || before === unknown || !isUnchanged()) return false;
+    const before = this.#writtenTo(row, owner);
+    const allHave = (plan: unknown) => group.every((sharing) => this.#writtenTo(sharing, owner) === plan);
+    if (owner.update === undefined || before === undefined || before === unknown || before === writing) return false;
     const namespace = await this.#find(row);
     const plan = owner.plan(group);
-    if (namespace === undefined || plan === undefined) return false;
-    // `invalidate` may have been called meanwhile.
-    if (!(await owner.update(before, plan, namespace)) || !isUnchanged()) return false;
+    if (namespace === undefined || plan === undefined || !allHave(before)) return false;
+    this.#note(group, owner, writing);
+    // `invalidate` may be called meanwhile.
+    if (!(await owner.update(before, plan, namespace)) || !allHave(writing)) return false;
     this.#note(group, owner, plan);
     return true;
   }
@@ -205,9 +210,11 @@ export class Namespaces implements Feature {
   async #write(owner: NamespaceOwner, { rows, entered }: Visit): Promise<string | undefined> {
     const plan = owner.plan(rows);
     const hidden = { isWritten: plan === undefined, refusal: plan === undefined ? undefined : hiddenText };
+    this.#note(rows, owner, writing);
     const result = entered === undefined ? hidden : await this.#writeFirstAccepted(owner, plan, entered);
     const isDone = owner.retriesAfterFallback ? result.refusal === undefined : result.isWritten;
-    this.#note(rows, owner, isDone ? plan : unknown);
+    const wasInvalidated = rows.some((row) => this.#writtenTo(row, owner) === unknown);
+    this.#note(rows, owner, isDone && !wasInvalidated ? plan : unknown);
     await owner.written?.(plan, rows, result);
     return isDone ? undefined : result.refusal;
   }
@@ -312,7 +319,11 @@ export class Namespaces implements Feature {
   #isOutdated(owner: NamespaceOwner, rows: readonly EndpointRow[]): boolean {
     const plan = owner.plan(rows);
     if (plan === undefined && owner.isReady?.() === false) return false;
-    return rows.some(({ hostInterface }) => !isDeepStrictEqual(this.#written.get(hostInterface)?.get(owner), plan));
+    return rows.some((row) => !isDeepStrictEqual(this.#writtenTo(row, owner), plan));
+  }
+
+  #writtenTo({ hostInterface }: EndpointRow, owner: NamespaceOwner): unknown {
+    return this.#written.get(hostInterface)?.get(owner);
   }
 
   #note(rows: readonly EndpointRow[], owner: NamespaceOwner, plan: unknown): void {
