@@ -47,6 +47,8 @@ export async function usageOf(machine: Machine, formerHosts: ReadonlySet<string>
   const flows = record.hosts.flatMap((host) => host.flows);
   return {
     ...counts,
+    // The admin's trust in each former host stays on record, so that no other host inherits the name unasked.
+    runFiles: counts.runFiles - formerHosts.size,
     rules: ruleset.nftables.length - sets.length,
     sets: sets.length,
     elements: sets.filter((set) => !expires(set)).flatMap(({ elem = [] }) => elem).length,
