@@ -5,7 +5,7 @@
  *   clone      a copy owns the addresses of its original, which may never learn what the copy did with them
  *   restore    a host has forgotten which addresses it gave, and no host that knows is within reach
  *   takeover   an admin takes the addresses of an ejected host, with those that the host gave away without its knowledge,
- *              or takes back addresses that a confined host may not use
+ *              or takes back addresses that a confined host may not use, or those of a host that only a dismissed admin knew
  */
 import type { Ipv4 } from "../../base/address.ts";
 import { isWithinAny, mergeRanges, type Range, within, without } from "../../ipam-crdt/range.ts";

@@ -173,6 +173,10 @@ export class Operator {
     }
   }
 
+  get hasDismissed(): boolean {
+    return this.#dismissed.size > 0;
+  }
+
   start(work: MembersWork): void {
     const host = this.#world.host(work.host);
     const { key } = host.identity;

@@ -23,6 +23,7 @@ interface Owned {
 interface OwnershipDeps {
   readonly time: { readonly now: Millis };
   readonly excuses: Excuses;
+  readonly operator: { readonly hasDismissed: boolean };
   excuseForgotten(host: Host): void;
   violate(rule: string): void;
 }
@@ -83,11 +84,19 @@ export class OwnershipChecker {
       if (theirs.mesh !== own.mesh) this.#deps.violate(`${pair} are of different meshes`);
       const shared = own.assigns && theirs.assigns ? common(own.ranges, theirs.ranges) : [];
       if (shared.length === 0) continue;
-      this.#deps.excuses.add("takeover", host, hoarded(shared, host, other));
-      this.#deps.excuses.add("takeover", other, hoarded(shared, other, host));
+      this.#excuseTaken(shared, host, other);
+      this.#excuseTaken(shared, other, host);
       const first = this.#deps.excuses.firstUncovered("two owners", [host, other], shared);
       if (first !== undefined) this.#deps.violate(`${pair} both own ${formatIpv4(first)}`);
     }
+  }
+
+  /** Excuses the `ranges` that `host` has lost without being asked, as far as `witness` knows. */
+  #excuseTaken(ranges: readonly Range[], host: Host, witness: Host): void {
+    const { excuses, operator } = this.#deps;
+    // A dismissal voids the transfers to hosts that the successor has not heard of (mesh/members/README.md#demoting-a-server).
+    const isUnadopted = operator.hasDismissed && witness.router?.machines.members.isMember(host.identity.key) === false;
+    excuses.add("takeover", host, isUnadopted ? ranges : hoarded(ranges, host, witness));
   }
 }
 
