@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { tunnelLink } from "../base/link-address.ts";
 import { sightedUnderlay } from "./peer-endpoints.ts";
 import { keyOf, recordOf } from "./testing/records.ts";
 
@@ -6,6 +7,7 @@ const [self, peer] = [0, 1];
 const [real, forged] = ["192.0.2.1", "198.51.100.1"];
 const honest = { host: real, outbound: false, isConfined: false };
 const liar = { host: forged, outbound: true, isConfined: false };
+const tunnel = { ...honest, host: tunnelLink(forged) };
 const confinedLiar = { ...liar, isConfined: true };
 
 test.for([
@@ -13,6 +15,7 @@ test.for([
   ["a neighbour that dialled the peer breaks a tie", [honest, liar], forged],
   ["a confined neighbour does not break a tie", [confinedLiar, honest], real],
   ["two confined neighbours do not overrule an unconfined one", [confinedLiar, confinedLiar, honest], real],
+  ["a confined neighbour beats the guess of a tunnel", [{ ...honest, isConfined: true }, tunnel], real],
   ["a confined neighbour counts if it is the only one", [confinedLiar], forged],
 ] as const)("a peer's address: %s", ([, sightings, expected]) => {
   const neighbours = sightings.map((sighting, index) => ({ ...sighting, number: index + 2 }));

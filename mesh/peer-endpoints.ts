@@ -5,7 +5,7 @@
  */
 import { type Endpoint, formatEndpoint, parseHostPort } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
-import { linkAddress } from "../base/link-address.ts";
+import { isTunnelLinkAddress, linkAddress } from "../base/link-address.ts";
 import type { PeerLink } from "./packed-links.ts";
 import { linkTo, type PeerRecord } from "./peer-record.ts";
 
@@ -32,10 +32,10 @@ export function candidateEndpoints(
 /**
  * Returns the endpoint of the peer's UDP port according to its neighbours' records: the address on which two neighbours
  * agree. Failing that, it is the first address, preferring neighbours that dialled the peer. So a single neighbour that
- * lies, or that is behind a NAT of its own, cannot overrule two others.
+ * lies, or that is behind a NAT of its own, cannot overrule two others that count.
  *
- * Confined neighbours count only if no other neighbour sees the peer. They could otherwise misdirect the first frames
- * of networks that they are not in.
+ * Confined neighbours count only if no other neighbour sees the peer without a tunnel. They could otherwise misdirect
+ * the first frames of networks that they are not in.
  */
 export function sightedUnderlay(
   records: ReadonlyMap<PeerKey, PeerRecord>,
@@ -43,12 +43,10 @@ export function sightedUnderlay(
   self: PeerKey,
   isConfined: (neighbour: PeerKey) => boolean,
 ): Endpoint | undefined {
-  const sightedBy = (isWitness: (neighbour: PeerKey) => boolean) =>
-    likeliestEndpoint(
-      sightingsOf(records, peer, (key) => key !== self && isWitness(key)),
-      peer.port,
-    );
-  return sightedBy((neighbour) => !isConfined(neighbour)) ?? sightedBy(isConfined);
+  const isTrusted = (key: PeerKey, { remote }: PeerLink) => !isConfined(key) && !isTunnelLinkAddress(remote);
+  const trusted = sightingsOf(records, peer, (key, link) => key !== self && isTrusted(key, link));
+  const all = sightingsOf(records, peer, (key) => key !== self);
+  return likeliestEndpoint(trusted, peer.port) ?? likeliestEndpoint(all, peer.port);
 }
 
 function likeliestEndpoint(sightings: Iterable<PeerLink>, port: number): Endpoint | undefined {
@@ -78,15 +76,14 @@ export function throughMapping(seen: Endpoint, mapped: Endpoint | undefined): En
 function* sightingsOf(
   records: ReadonlyMap<PeerKey, PeerRecord>,
   peer: PeerRecord,
-  isWitness: (neighbour: PeerKey) => boolean,
+  counts: (neighbour: PeerKey, link: PeerLink) => boolean,
 ): Generator<PeerLink> {
   const guesses: PeerLink[] = [];
   let isSeen = false;
   for (const key of peer.linked) {
-    if (!isWitness(key)) continue;
     const neighbour = records.get(key);
     const sighting = neighbour && linkTo(neighbour, peer);
-    if (!sighting) continue;
+    if (!sighting || !counts(key, sighting)) continue;
     const remote = linkAddress(sighting.remote);
     if (remote !== sighting.remote) guesses.push({ ...sighting, remote });
     else {
