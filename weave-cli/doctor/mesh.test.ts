@@ -106,6 +106,11 @@ test.each<[string, DoctorMeshFacts, RegExp[]]>([
     [/^fail identity: on the copy.* clears two minutes after/],
   ],
   [
+    "a host whose short id is taken, which is no clone",
+    facts({}, { connections: [connection({ state: "failed", reasonCode: "duplicate-id" })] }),
+    [/^fail identity: on the rejected host/],
+  ],
+  [
     "a clone of this host, without the failed checks that follow from it",
     facts(
       { ready: { ready: false, checks: ["addresses", "starts"].map((name) => ({ name, ok: false, detail: "" })) } },

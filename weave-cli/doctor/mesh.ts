@@ -254,9 +254,12 @@ function readiness({ ready, status }: DoctorMeshFacts): readonly Finding[] {
 function connectionFinding(connection: ConnectionView, status: StatusView): Finding {
   const { state, outbound, reasonCode, name } = connection;
   const what = failureText(connection);
-  if (reasonCode === "cloned-identity" || reasonCode === "duplicate-id") {
-    const next = outbound ? identityNext : `${identityNext}. This finding clears two minutes after the last attempt`;
-    return fail("identity", what, "two hosts have the same identity, and only one can connect", next);
+  const clears = outbound ? "" : ". This finding clears two minutes after the last attempt";
+  if (reasonCode === "cloned-identity")
+    return fail("identity", what, "two hosts have the same identity, and only one can connect", identityNext + clears);
+  if (reasonCode === "duplicate-id") {
+    const next = `on the rejected host, run ${newIdentityRemedy}${clears}`;
+    return fail("identity", what, "two hosts have the same short ID, and only one can connect", next);
   }
   if (!outbound)
     return warn(
