@@ -131,7 +131,7 @@ export class Ingress {
     await this.applied();
   }
 
-  /** Resolves when the rules match the addresses that IPAM has allocated now. @throws HOST_NFTABLES_REFUSED */
+  /** Resolves when the rules match the addresses of IPAM's last notice. @throws HOST_NFTABLES_REFUSED */
   applied(): Promise<void> {
     return this.#controller.applied();
   }
