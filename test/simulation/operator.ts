@@ -173,8 +173,8 @@ export class Operator {
     }
   }
 
-  get hasDismissed(): boolean {
-    return this.#dismissed.size > 0;
+  isDismissed(admin: PeerKey): boolean {
+    return this.#dismissed.has(admin);
   }
 
   start(work: MembersWork): void {
