@@ -30,6 +30,8 @@ const fullShareHostsMax = 4;
 const timeoutMs: Millis = 10_000;
 /** Longer than any pause or burst. Later changes may come from deadlines, which the barrier does not wait for. */
 const watchedMs: Millis = 900;
+/** The retries of a detach, and then one period of the sweep. */
+const sweepMsMax: Millis = 30_000;
 /** These parts also follow hellos and probes, which the checker does not see. */
 const followsPackets = /lan|LAN|route/;
 
@@ -47,6 +49,7 @@ export class BarrierChecker {
   #factsAt = 0;
   /** When the barrier was last found idle, if no input has arrived since. */
   #idleAt: Millis | undefined;
+  #sweptBy: Millis = 0;
 
   constructor(site: SiteView, router: RouterView) {
     this.#site = site;
@@ -73,6 +76,11 @@ export class BarrierChecker {
     this.#idleAt = undefined;
   }
 
+  /** Call it when a detach has failed. The network's bridge is then left to a periodic sweep, for which no one waits. */
+  expectSweep(): void {
+    this.#sweptBy = this.#site.world.time.now + sweepMsMax;
+  }
+
   /** Drops the facts that no longer follow from the inputs. */
   afterEvent(): void {
     if (this.#calls.size === 0 || this.#factsAt === this.#site.host.steps + this.#inputs) return;
@@ -85,6 +93,7 @@ export class BarrierChecker {
   changed(part: string): void {
     const { world, host } = this.#site;
     const sinceMs = world.time.now - (this.#idleAt ?? Number.NEGATIVE_INFINITY);
+    if (["bridges", "table networks"].includes(part) && world.time.now < this.#sweptBy) return;
     if (sinceMs < watchedMs && !followsPackets.test(part))
       this.#violate(
         `${host.name} changes its ${part} without an input, ${sinceMs.toFixed(1)} ms after its barrier was idle`,

@@ -269,7 +269,12 @@ export class Site implements HostObserver {
 
   async #stop(router: FeatureRouter, id: string): Promise<void> {
     this.machine.removeContainer(id);
-    await router.features.containers.leave({ container: id, interface: ethwe });
+    try {
+      await router.features.containers.leave({ container: id, interface: ethwe });
+    } catch (error) {
+      router.barrierChecker.expectSweep();
+      throw error;
+    }
   }
 }
 

@@ -7,13 +7,24 @@ import type { World } from "../world.ts";
 import { isOpen, vethsOf } from "./rules.ts";
 import type { ModelContainer } from "./runtime.ts";
 
+interface LastAddress {
+  readonly id: string;
+  readonly address: string;
+  readonly hasChanged: boolean;
+  /**
+   * The container's previous address, if a start that failed has left a port with it behind. The router then sees the
+   * change only at its next sweep, so it may never report a return to that address.
+   */
+  readonly leftOver?: LastAddress | undefined;
+}
+
 export class LeaseRules {
   readonly #world: World;
   readonly #site: Site;
   /** The container whose port was last open with each address, and when. */
   readonly #holders = new Map<string, { readonly container: ModelContainer; readonly openAt: Millis }>();
   /** The last address of each name, keyed by "NAME NETWORK". */
-  readonly #last = new Map<string, { readonly id: string; readonly address: string; readonly hasChanged: boolean }>();
+  readonly #last = new Map<string, LastAddress>();
 
   constructor(world: World, site: Site) {
     this.#world = world;
@@ -41,7 +52,10 @@ export class LeaseRules {
     const isKept = last?.address === address;
     if (last !== undefined) this.#world.count(isKept ? "address inherited" : "address changed");
     const hasChanged = isKept ? last.hasChanged : last !== undefined && fixed === undefined;
-    this.#last.set(key, { id, address, hasChanged });
+    const isLeftOver = [...this.#site.machine.veths.pairs.values()].some((veth) => veth.address === last?.address);
+    const leftOver = isLeftOver && !isKept && last?.id === id ? last : undefined;
+    const isBack = last?.leftOver?.id === id && last.leftOver.address === address;
+    this.#last.set(key, (isBack && last.leftOver) || { id, address, hasChanged, leftOver });
   }
 
   /** The router reports each changed address. The model of CNI gives its containers no name, and so no lease. */
