@@ -142,7 +142,7 @@ export const mutants: readonly Mutant[] = [
     violation: "and both need it",
     file: "mesh/connections/connection-limit.ts",
     find: "maker.discover(now, this.#triedNow(), this.#dialDelay());",
-    replace: "maker.discover(now, new Set([...this.#triedNow()].slice(2)), this.#patience());",
+    replace: "maker.discover(now, new Set([...this.#triedNow()].slice(2)), this.#dialDelay());",
   },
   {
     name: "links beyond the limit are never given up",
@@ -578,7 +578,7 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: "Docker's egress interface is not held",
-    story: "the lives of containers",
+    story: "a container that starts without a router",
     violation: "is open without its",
     file: "features/docker/egress-ports.ts",
     find: "const isHolding = this.#awaited.size > 0;",

@@ -57,11 +57,15 @@ export const stories = {
     [10_000, { kind: "vanish", runtime: "cni", container: "cni0" }],
     [11_000, { kind: "crash", port: "own", phase: "enforced", afterMs: 0, forMs: 500 }],
     [11_010, { kind: "restart", runtime: "podman", container: "podman0" }],
-    // Without a second call `Join`, and without a router, nothing but the hold closes the egress interface.
     [14_000, { kind: "crash", port: "own", phase: "open", afterMs: 25, forMs: 500 }],
     [14_010, { kind: "run", runtime: "docker", container: "docker2", ...database, networks: ["weave"] }],
     [40_000, { kind: "events-end" }],
     [40_001, { kind: "toggle-health", runtime: "docker", container: "docker0" }],
+  ]),
+  // An old Docker makes no call after `Join`, so without a router nothing but the hold closes the egress interface.
+  "a container that starts without a router": runtimeScenario(3, [
+    [0, { kind: "crash", port: "own", phase: "open", afterMs: 25, forMs: 500 }],
+    [10, { kind: "run", runtime: "docker", container: "docker0", ...database, networks: ["weave"] }],
   ]),
   "a partition, a crash and a lost host": scenarioOf({ hosts: alike(4), healAt: 20_000 }, [
     ...oneEach(2_000, [0, 1, 2, 3]),

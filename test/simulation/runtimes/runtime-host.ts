@@ -5,6 +5,7 @@
 
 import type { Millis } from "../../../base/time.ts";
 import type { EndpointRow } from "../../../features/containers/endpoint-row.ts";
+import { isAboutBarrier } from "../features/barrier-checker.ts";
 import { Lan } from "../features/lan.ts";
 import { checkBarriersReturn } from "../features/rules.ts";
 import { Site } from "../features/site.ts";
@@ -138,8 +139,8 @@ export class RuntimeHost {
       ];
     };
     const end = world.time.now + restWithinMs;
-    while (world.violations.length === 0 && world.time.now < end && broken().length > 0) world.run(1_100);
-    if (world.violations.length === 0) for (const rule of broken()) world.violate(rule);
+    while (world.violations.every(isAboutBarrier) && world.time.now < end && broken().length > 0) world.run(1_100);
+    if (world.violations.every(isAboutBarrier)) for (const rule of broken()) world.violate(rule);
     checkBarriersReturn(world, [this.#site, this.#reader]);
   }
 
