@@ -1,3 +1,4 @@
+/** Whose word decides where the first datagrams for a peer go. */
 import { expect, test } from "vitest";
 import { tunnelLink } from "../base/link-address.ts";
 import { sightedUnderlay } from "./peer-endpoints.ts";

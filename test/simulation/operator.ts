@@ -173,8 +173,10 @@ export class Operator {
     }
   }
 
-  isDismissed(admin: PeerKey): boolean {
-    return this.#dismissed.has(admin);
+  /** Whether the admin that admitted the host, as far as the host knows, is to be dismissed. */
+  hasDismissedAdmitterOf(host: Host): boolean {
+    const admitter = shownOn(host, host.identity.key)?.by;
+    return admitter !== undefined && this.#dismissed.has(admitter);
   }
 
   start(work: MembersWork): void {

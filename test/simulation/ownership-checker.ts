@@ -10,7 +10,6 @@ import { usableRanges } from "../../ipam-crdt/address-rights.ts";
 import { mergeRanges, type Range, rangeOfCidr, without } from "../../ipam-crdt/range.ts";
 import { common, type Excuses } from "./excuses.ts";
 import type { Host } from "./host.ts";
-import { type Operator, shownOn } from "./operator.ts";
 
 interface Owned {
   readonly mesh: string | undefined;
@@ -24,7 +23,7 @@ interface Owned {
 interface OwnershipDeps {
   readonly time: { readonly now: Millis };
   readonly excuses: Excuses;
-  readonly operator: Pick<Operator, "isDismissed">;
+  readonly operator: { hasDismissedAdmitterOf(host: Host): boolean };
   excuseForgotten(host: Host): void;
   violate(rule: string): void;
 }
@@ -96,10 +95,8 @@ export class OwnershipChecker {
   #excuseTaken(ranges: readonly Range[], host: Host, witness: Host): void {
     const { excuses, operator } = this.#deps;
     // A dismissal voids the transfers to hosts that the successor has not heard of (mesh/members/README.md#demoting-a-server).
-    const { key } = host.identity;
-    const admitter = shownOn(host, key)?.by;
-    const isStranger = !host.ejected && witness.router?.machines.members.isMember(key) === false;
-    if (isStranger && admitter !== undefined && operator.isDismissed(admitter)) excuses.add("takeover", host, ranges);
+    const isStranger = !host.ejected && witness.router?.machines.members.isMember(host.identity.key) === false;
+    if (isStranger && operator.hasDismissedAdmitterOf(host)) excuses.add("takeover", host, ranges);
     // An admin did not take those addresses that the host has given away itself.
     excuses.add("takeover", host, minus(hoarded(ranges, host, witness), mergeRanges(this.lostSince(host, 0, []))));
   }
