@@ -85,7 +85,7 @@ export function checkAbsence(world: World, sites: readonly Site[]): void {
   const stored = Array.from(
     new ServiceAddresses(reader.router.context.store, reader.router.features.services.block).all.values(),
   );
-  // After a long outage, the address of a service that nobody declares may be due to expire.
+  // A service without containers keeps its address only for `retentionMs`, and an outage can last longer.
   const hasExpired = (address: string | undefined) =>
     stored.some((own) => own.address === address && unixMsOf(world) - (own.retiredAt ?? never) >= retentionMs);
   const check = (when: string) => {
