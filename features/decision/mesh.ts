@@ -114,25 +114,31 @@ export function networkName({ networks }: MeshModel, number: number): string {
 }
 
 /**
- * Returns a snapshot in which these endpoints hold their addresses, whichever containers hold them now, and to whichever
+ * Returns a snapshot in which these endpoints and hosts hold their addresses, whoever holds them now, and to whichever
  * hosts the ring has given them since.
  */
-export function withEndpoints(snapshot: Snapshot, endpoints: readonly MeshInterface[]): Snapshot {
+export function withEndpoints(
+  snapshot: Snapshot,
+  endpoints: readonly MeshInterface[],
+  hostAddresses: readonly BridgeAddress[],
+): Snapshot {
   const mesh = snapshot.get(meshState);
   const addedAt = (address: string) =>
     endpoints.find(({ addresses, floating = [] }) => addresses.includes(address) || floating.includes(address));
+  const addedHostAt = (address: string) => hostAddresses.find((held) => held.address === address);
   return snapshot.with(meshState, {
     ...mesh,
-    endpointAt: (address) => addedAt(address) ?? mesh.endpointAt(address),
+    endpointAt: (address) => addedAt(address) ?? (addedHostAt(address) ? undefined : mesh.endpointAt(address)),
     endpointsAt: (address) => {
       const added = addedAt(address);
-      return added ? [added] : mesh.endpointsAt(address);
+      if (added) return [added];
+      return addedHostAt(address) ? [] : mesh.endpointsAt(address);
     },
     recordedAt: (host, address) => endpoints.find((added) => added.host === host && added.egressAddress === address),
-    hostAddressAt: (address) => (addedAt(address) ? undefined : mesh.hostAddressAt(address)),
+    hostAddressAt: (address) => (addedAt(address) ? undefined : (addedHostAt(address) ?? mesh.hostAddressAt(address))),
     isOwner: (host, address) => {
       const isOwner = mesh.isOwner(host, address);
-      const added = endpoints.find(({ addresses }) => addresses.includes(address));
+      const added = endpoints.find(({ addresses }) => addresses.includes(address)) ?? addedHostAt(address);
       return added === undefined || isOwner === undefined ? isOwner : added.host === host;
     },
     interfacesOf: (endpoint) => (endpoints.includes(endpoint) ? [endpoint] : mesh.interfacesOf(endpoint)),

@@ -62,9 +62,9 @@ export function effectsOf(
     const { from, to, protocol, port, lastMs } = connection;
     const isSubject = (end: ObservedEnd) => end.namespace !== undefined && recordedCluster(end) === undefined;
     if (change.isOfPolicies && !isSubject(from) && !isSubject(to)) return [];
-    const { endpoints, queries } = queriesFor(connection);
+    const { endpoints, hostAddresses = [], queries } = queriesFor(connection);
     const [before, after] = [change.before, change.after].map((snapshot) =>
-      withEndpoints(assumingEnforcement(snapshot), endpoints),
+      withEndpoints(assumingEnforcement(snapshot), endpoints, hostAddresses),
     ) as [Snapshot, Snapshot];
     const hiding = [from, to].find((end) => isSubject(end) && selectors.some((peer) => testsHiddenValue(peer, end)));
     const results = queries.flatMap((query) => {

@@ -17,7 +17,7 @@ import {
 import { getOrCreate } from "../../base/maps.ts";
 import { isPublicAddress } from "../../base/public-address.ts";
 import type { DialledConnection, PacketSender } from "../decision/connection.ts";
-import { hostOf, type MeshInterface, type MeshModel, meshState } from "../decision/mesh.ts";
+import { type BridgeAddress, hostOf, type MeshInterface, type MeshModel, meshState } from "../decision/mesh.ts";
 import { isStop } from "../decision/model.ts";
 import { hostSource } from "../decision/routing.ts";
 import type { Snapshot } from "../decision/snapshot.ts";
@@ -32,6 +32,8 @@ import { isInBlock, visitorsBlock } from "../suggest/visitors.ts";
 export interface PlanQueries {
   /** The recorded containers, for `withEndpoints`. */
   readonly endpoints: readonly MeshInterface[];
+  /** The client's address on the mesh if it is a host, which may have left since. */
+  readonly hostAddresses?: readonly BridgeAddress[];
   /** One question, or for the visitors of a published port one for each address that is tried. */
   readonly queries: readonly DialledConnection[];
 }
@@ -88,7 +90,11 @@ export function queryMaker(
       sender = { kind: "outside", host: gatewayOf(before, from.address) ?? keyOf(to), address: from.address };
     // Only a published port leads from anywhere but the host to a container's address on its runtime's bridge.
     const wasTranslated = server?.egressAddress !== undefined && sender.kind !== "host";
-    return { endpoints, queries: [{ ...asked, from: sender, source: from.address, wasTranslated }] };
+    const hostAddresses =
+      sender.kind === "host" && from.isInRange
+        ? [{ host: sender.host, network: networkAt(mesh, from.address), address: from.address }]
+        : [];
+    return { endpoints, hostAddresses, queries: [{ ...asked, from: sender, source: from.address, wasTranslated }] };
   };
 }
 
@@ -101,15 +107,12 @@ function serviceOf(protocol: string, port: number | null): Pick<DialledConnectio
 function endpointOf(mesh: MeshModel, end: ObservedEnd, host: PeerKey): MeshInterface | undefined {
   const { type, address, name, namespace, labels = {}, namespaceLabels, ports, resolvers, isInRange, isFloating } = end;
   if (address === null || type === "host" || (type !== "container" && !isInRange)) return undefined;
-  const ipv4 = formatIpv4(low32Bits(address as Ip));
-  const [narrowest] = mesh.networks
-    .filter(({ subnet }) => isInRange && prefixContains(subnet, ipv4))
-    .toSorted((a, b) => lengthOf(b.subnet) - lengthOf(a.subnet));
+  const network = isInRange ? networkAt(mesh, address) : 0;
   return {
     host,
     id: `recorded ${name ?? address}`,
     name: name ?? address,
-    network: narrowest?.number ?? 0,
+    network,
     addresses: isInRange && !isFloating ? [address] : [],
     floating: isFloating ? [address] : [],
     identity: namespace === undefined ? undefined : { namespace, labels, namespaceLabels, ports },
@@ -117,9 +120,18 @@ function endpointOf(mesh: MeshModel, end: ObservedEnd, host: PeerKey): MeshInter
     isPod: recordedCluster(end) !== undefined,
     resolvers,
     isRecorded: true,
-    recordedNetworks: type === "container" ? [narrowest?.number ?? 0, ...(end.networks ?? [])] : undefined,
+    recordedNetworks: type === "container" ? [network, ...(end.networks ?? [])] : undefined,
     egressAddress: isInRange || isFloating ? undefined : address,
   };
+}
+
+/** Returns the number of the network of an address in the mesh's range. */
+function networkAt({ networks }: MeshModel, address: string): number {
+  const ipv4 = formatIpv4(low32Bits(address as Ip));
+  const [narrowest] = networks
+    .filter(({ subnet }) => prefixContains(subnet, ipv4))
+    .toSorted((a, b) => lengthOf(b.subnet) - lengthOf(a.subnet));
+  return narrowest?.number ?? 0;
 }
 
 /**

@@ -411,8 +411,11 @@ describe("a plan", () => {
     ]);
   });
 
-  test("judges a stopped container by the policies after its address has moved to another host", () => {
-    const flows = [flow(container("build", 7, { app: "build" }, { host: "3", ended: true }), web, "tcp/80")];
+  test.each([
+    ["a stopped container", container("build", 7, { app: "build" }, { host: "3", ended: true })],
+    ["a removed host", { ...outside("host", "10.32.9.1", "h3"), host: "3" }],
+  ])("judges %s by the policies after its address has moved to another host", (_kind, client) => {
+    const flows = [flow(client, web, "tcp/80")];
     const [open, moved] = [inForce({}), { ringOwner: "1" }];
     expect(effectsOn(flows, open, open, moved)).toEqual([]);
     expect(effectsOn(flows, open, admitting(), moved)).toMatchObject([
