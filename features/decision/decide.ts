@@ -167,10 +167,12 @@ function arrive(snapshot: Snapshot, walk: Walk, at: Omit<Arrival, "packet" | "ea
   const arrival = { ...at, isSwitched: at.isSwitched && !isForHost, packet: original, earlier: walk.hops };
   const untranslated = { ...arrival, original, translatedBy: undefined };
   if (arrival.isSwitched) return forward(snapshot, walk, untranslated);
+  // A plan follows recorded connections to hosts that have left the mesh since. Such a host publishes nothing.
+  const isMember = snapshot.get(meshState).hosts.has(at.host.key);
   const translations =
     at.connection.wasTranslated && walk.hops.length === 0
       ? [{ ...original, by: "recorded" as const }]
-      : firstAnswer(snapshot, (model) => model.translate?.(snapshot, arrival));
+      : firstAnswer(snapshot, (model) => (isMember ? model.translate?.(snapshot, arrival) : undefined));
   if (isStop(translations)) return end(walk, translations, untranslated);
   if (translations === undefined) return forward(snapshot, walk, untranslated);
   return translations.flatMap(({ by, destination, port }) => {

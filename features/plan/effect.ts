@@ -5,7 +5,7 @@ import type { PlannedConnectionView, PlanView } from "../../api/plan.ts";
 import type { DialledConnection } from "../decision/connection.ts";
 import { decide } from "../decision/decide.ts";
 import { assumingEnforcement } from "../decision/enforcement.ts";
-import { withEndpoints } from "../decision/mesh.ts";
+import { meshState, withEndpoints } from "../decision/mesh.ts";
 import type { Snapshot } from "../decision/snapshot.ts";
 import { meshPolicies } from "../policy/decision.ts";
 import { type PodPeer, podPeersOf } from "../policy/objects/policy.ts";
@@ -30,7 +30,12 @@ export type PlanEffect = { readonly kind: Kind; readonly view: PlannedConnection
 type Reason = Pick<PlannedConnectionView, "reason" | "sentence" | "policies">;
 type Verdict =
   | { readonly verdict: "allowed" }
-  | ({ readonly verdict: "denied" | "unknown"; readonly hasPassedAllChecks?: boolean } & Reason);
+  | (Reason & {
+      readonly verdict: "denied" | "unknown";
+      readonly hasPassedAllChecks?: boolean;
+      /** The verdict is about a host that has left the mesh. */
+      readonly hasHostLeft?: boolean;
+    });
 
 const unpredictable: Verdict = {
   verdict: "unknown",
@@ -58,6 +63,9 @@ export function effectsOf(
 ): (connection: ObservedConnection) => readonly PlanEffect[] {
   const queriesFor = queryMaker(change.before, change.after, names);
   const selectors = newSelectorsOf(change);
+  // Missing facts have no bearing on a change of policies, and no change can alter the facts of a host that has left.
+  const isUnobstructed = (side: Verdict) =>
+    side.verdict === "allowed" || (side.hasPassedAllChecks && (change.isOfPolicies || side.hasHostLeft));
   return (connection) => {
     const { from, to, protocol, port, lastMs } = connection;
     const isSubject = (end: ObservedEnd) => end.namespace !== undefined && recordedCluster(end) === undefined;
@@ -70,9 +78,7 @@ export function effectsOf(
     const results = queries.flatMap((query) => {
       const old = verdictOn(before, query, connection);
       const next = hiding === undefined ? verdictOn(after, query, connection) : hiddenBy(hiding);
-      // The policies allow the connection on both sides, so the missing facts have no bearing on this change.
-      if (change.isOfPolicies && [old, next].every((side) => side.verdict === "allowed" || side.hasPassedAllChecks))
-        return [];
+      if (isUnobstructed(old) && isUnobstructed(next)) return [];
       const isUncertain = next.verdict === "denied" && change.mayAllow(connection, next.reason as DenialReason);
       return compare(old, isUncertain ? unpredictable : next, connection) ?? [];
     });
@@ -136,7 +142,8 @@ function verdictOn(snapshot: Snapshot, query: DialledConnection, { to, port }: O
     const last = decision.hops.at(-1);
     const hasPassedAllChecks =
       verdict === "unknown" && last !== undefined && "exit" in last && last.exit.kind !== "mesh";
-    return { verdict, reason, sentence, policies: denying?.policies ?? [], hasPassedAllChecks };
+    const hasHostLeft = !snapshot.get(meshState).hosts.has(decision.host.key);
+    return { verdict, reason, sentence, policies: denying?.policies ?? [], hasPassedAllChecks, hasHostLeft };
   }
   // A visitor's packet to a port that is no longer published stays on the host, or goes to another port.
   const isLost =

@@ -32,7 +32,7 @@ import { isInBlock, visitorsBlock } from "../suggest/visitors.ts";
 export interface PlanQueries {
   /** The recorded containers, for `withEndpoints`. */
   readonly endpoints: readonly MeshInterface[];
-  /** The client's address on the mesh if it is a host, which may have left since. */
+  /** The mesh addresses of the ends that are hosts, which may have left since. */
   readonly hostAddresses?: readonly BridgeAddress[];
   /** One question, or for the visitors of a published port one for each address that is tried. */
   readonly queries: readonly DialledConnection[];
@@ -90,10 +90,7 @@ export function queryMaker(
       sender = { kind: "outside", host: gatewayOf(before, from.address) ?? keyOf(to), address: from.address };
     // Only a published port leads from anywhere but the host to a container's address on its runtime's bridge.
     const wasTranslated = server?.egressAddress !== undefined && sender.kind !== "host";
-    const hostAddresses =
-      sender.kind === "host" && from.isInRange
-        ? [{ host: sender.host, network: networkAt(mesh, from.address), address: from.address }]
-        : [];
+    const hostAddresses = [from, to].flatMap((end) => hostAddressOf(mesh, end, keyOf(end)) ?? []);
     return { endpoints, hostAddresses, queries: [{ ...asked, from: sender, source: from.address, wasTranslated }] };
   };
 }
@@ -123,6 +120,13 @@ function endpointOf(mesh: MeshModel, end: ObservedEnd, host: PeerKey): MeshInter
     recordedNetworks: type === "container" ? [network, ...(end.networks ?? [])] : undefined,
     egressAddress: isInRange || isFloating ? undefined : address,
   };
+}
+
+/** Describes a recorded end that is a host's address on the mesh. */
+function hostAddressOf(mesh: MeshModel, end: ObservedEnd, host: PeerKey): BridgeAddress | undefined {
+  const { type, address, isInRange } = end;
+  if (address === null || type !== "host" || !isInRange) return undefined;
+  return { host, network: networkAt(mesh, address), address };
 }
 
 /** Returns the number of the network of an address in the mesh's range. */

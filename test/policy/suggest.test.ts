@@ -423,6 +423,19 @@ describe("a plan", () => {
     ]);
   });
 
+  test("judges a connection to a removed host by the policies", () => {
+    const flows = [flow(web, { ...outside("host", "10.32.9.1", "h3"), host: "3" }, "tcp/9100")];
+    // A host that has left reports no facts.
+    const [open, moved] = [inForce({}), { ringOwner: "1", hasFacts: false }];
+    const closed = inForce({
+      policies: [{ metadata: { namespace: "shop", name: "shut" }, spec: { policyTypes: ["Egress"] } }],
+    });
+    expect(effectsOn(flows, open, open, moved)).toEqual([]);
+    expect(effectsOn(flows, open, closed, moved)).toMatchObject([
+      { kind: "denied", view: { reason: "policy_egress" } },
+    ]);
+  });
+
   test("says that a verdict is unknown if a new policy tests a hidden label value", () => {
     const flows = [flow(web, container("cache", 3, { app: "cache", tier: hiddenValue }), "tcp/6379")];
     const closing = (matchLabels: Labels) =>

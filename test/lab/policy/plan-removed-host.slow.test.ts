@@ -1,0 +1,54 @@
+/** Dry runs after a host has been removed. Its recorded connections stand for those of the host that will replace it. */
+import { beforeAll, expect, test } from "vitest";
+import type { PlanView } from "../../../api/plan.ts";
+import { containerLab, soon } from "../support/container-lab.ts";
+
+const lab = containerLab({ hosts: 2, containers: 0 });
+const { sh, attempt } = lab;
+
+const closing = (direction: "Ingress" | "Egress") => `apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: { name: shut }
+spec: { podSelector: {}, policyTypes: [${direction}] }
+`;
+
+/** Returns the exit status of a dry run on h1, and the connections that it would deny. */
+async function dryRun(text: string): Promise<{ readonly status: number; readonly denied: readonly string[] }> {
+  const { status, stdout } = await attempt(
+    "h1",
+    `weave apply --dry-run --json -f ${await lab.file("plan.yaml", text)}`,
+  );
+  const { denied } = JSON.parse(stdout).connections as PlanView;
+  return { status, denied: denied.map(({ from, to }) => `${from.name} ${to.name}`).toSorted() };
+}
+
+beforeAll(async () => {
+  await Promise.all(["h1", "h2"].map((host) => lab.startDocker(host)));
+  await sh("h1", "docker run -d --name web --network weave busybox httpd -f -h /www");
+  await sh("h2", "docker run -d --name db --network weave busybox httpd -f -h /www");
+  await lab.file("www/index.html", "hello\n");
+  await sh("h2", `weave expose && busybox httpd -p 9100 -h ${lab.directory}/www >/dev/null 2>&1`);
+});
+
+test("the hosts record connections between their containers and the host that is then removed", async () => {
+  const calls = [
+    ["h1", "docker exec web timeout 3 wget -qO- db"],
+    ["h1", "docker exec web timeout 3 wget -qO- h2:9100"],
+    ["h2", "docker exec db timeout 3 wget -qO- web"],
+    ["h2", `curl -s --noproxy '*' -m 3 ${await lab.known("h1", "web")}`],
+  ] as const;
+  for (const [host, call] of calls) await soon(async () => (await attempt(host, call)).stdout).toContain("hello");
+  await soon(async () => (await dryRun(closing("Ingress"))).denied).toHaveLength(3);
+  await soon(async () => (await dryRun(closing("Egress"))).denied).toHaveLength(3);
+  await sh("h1", "weave host rm --now h2");
+});
+
+test("a policy is checked against the connections from and to the host and its containers", async () => {
+  expect(await dryRun(closing("Ingress"))).toEqual({ status: 1, denied: ["db web", "h2 web", "web db"] });
+  expect(await dryRun(closing("Egress"))).toEqual({ status: 1, denied: ["db web", "web db", "web h2"] });
+});
+
+test("an unrelated change has no unknown verdicts, although the host's facts are gone", async () => {
+  const publishing = "version: 1\nhosts: { h1: { publish: [{ ports: '8080:80', container: web, host: h1 }] } }\n";
+  expect(await dryRun(publishing)).toEqual({ status: 0, denied: [] });
+});
