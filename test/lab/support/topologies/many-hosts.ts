@@ -5,7 +5,7 @@
  *
  * The benchmark runs older packages here too, so this file uses only long-standing commands and routes.
  */
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { setPriority } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -35,6 +35,8 @@ const joinsAtOnce = 3;
 const singlyFrom = 20;
 /** The weight of 28 ordinary processes. */
 const favouredNiceness = -15;
+/** The weight of 9 ordinary processes. */
+const datapathNiceness = -10;
 const pingersAtOnce = 4;
 const waitMsMax = 300_000;
 
@@ -63,6 +65,7 @@ export class ManyHosts implements AsyncDisposable {
     try {
       await atOnce(mesh.names, (host) => mesh.#keepValuesInMemory(host));
       await mesh.weave(founder, "launch");
+      await mesh.#favourDatapath(founder);
       await mesh.#attach(founder);
       const invitation = await mesh.weave(founder, "invite", `--uses=${hosts}`, "--json");
       mesh.#token = (JSON.parse(invitation) as { token: string }).token;
@@ -96,6 +99,7 @@ export class ManyHosts implements AsyncDisposable {
     await atOnce(hosts, (host) =>
       limited(async () => {
         await this.weave(host, "join", this.#token);
+        await this.#favourDatapath(host);
         await this.#attach(host);
       }),
     );
@@ -151,6 +155,7 @@ export class ManyHosts implements AsyncDisposable {
     await powerOn(this.#lab, hostNamed(this.#lab, host));
     await this.#keepValuesInMemory(host);
     await this.weave(host, "launch");
+    await this.#favourDatapath(host);
     await this.#attach(host);
   }
 
@@ -238,6 +243,16 @@ export class ManyHosts implements AsyncDisposable {
     } catch {
       // The router is not running, or the kernel has no autogroups.
     }
+  }
+
+  /**
+   * Lets the host's datapath process run before the routers. Behind 50 busy routers it would answer heartbeats too late,
+   * so paths would seem dead, and the search for other paths would keep the machine overloaded.
+   */
+  async #favourDatapath(host: string): Promise<void> {
+    const [, pid] = await this.#pidsOf(host);
+    for (const thread of readdirSync(`/proc/${pid}/task`)) setPriority(Number(thread), datapathNiceness);
+    if (existsSync(`/proc/${pid}/autogroup`)) writeFileSync(`/proc/${pid}/autogroup`, `${datapathNiceness}`);
   }
 
   async #pidsOf(host: string): Promise<readonly number[]> {
