@@ -128,7 +128,9 @@ test("the others carry on while the founder has no power, and all pairs ping aft
 
 test("an idle host with --conn-limit 4 pays only for those peers", { timeout }, async () => {
   const host = mesh.names.at(-1) as string;
-  await mesh.weave(host, "set", "--conn-limit=4");
+  // The new limit restarts the host's router.
+  await sleep(pathsInUseMs);
+  await mesh.favouring([host], () => mesh.weave(host, "set", "--conn-limit=4"));
   const megabytes = await idleMegabytesPerDay(mesh, host);
   print(`an idle host with --conn-limit 4: ${megabytes.toFixed(1)} MB a day`);
   expect(megabytes).toBeLessThan(10);
