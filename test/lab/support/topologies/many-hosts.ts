@@ -35,8 +35,6 @@ const joinsAtOnce = 3;
 const singlyFrom = 20;
 /** The weight of 28 ordinary processes. */
 const favouredNiceness = -15;
-/** The weight of 9 ordinary processes. */
-const datapathNiceness = -10;
 const pingersAtOnce = 4;
 const waitMsMax = 300_000;
 
@@ -251,8 +249,8 @@ export class ManyHosts implements AsyncDisposable {
    */
   async #favourDatapath(host: string): Promise<void> {
     const [, pid] = await this.#pidsOf(host);
-    for (const thread of readdirSync(`/proc/${pid}/task`)) setPriority(Number(thread), datapathNiceness);
-    if (existsSync(`/proc/${pid}/autogroup`)) writeFileSync(`/proc/${pid}/autogroup`, `${datapathNiceness}`);
+    for (const thread of readdirSync(`/proc/${pid}/task`)) setPriority(Number(thread), favouredNiceness);
+    if (existsSync(`/proc/${pid}/autogroup`)) writeFileSync(`/proc/${pid}/autogroup`, `${favouredNiceness}`);
   }
 
   async #pidsOf(host: string): Promise<readonly number[]> {
