@@ -109,9 +109,11 @@ function meshListsOfRecorded(snapshot: Snapshot, client: MeshInterface, hop: Hop
   if (recordedNetworks === undefined) return [];
   const { lists, domain, replicasOf } = snapshot.get(meshListsState);
   const { destination } = hop.original;
-  const server = snapshot.get(meshState).endpointAt(destination);
+  const mesh = snapshot.get(meshState);
+  const server = mesh.endpointAt(destination);
   const interfaces = recordedNetworks.map((network) => ({ network }));
-  const serverNames = server ? [`${server.name}.${domain}`, ...(hop.connection.names ?? [])] : [];
+  const recordedNames = server || mesh.hostAddressAt(destination) ? (hop.connection.names ?? []) : [];
+  const serverNames = server ? [`${server.name}.${domain}`, ...recordedNames] : recordedNames;
   const isServer = (name: string) => serverNames.includes(name) || serverNames.includes(`${name}.${domain}`);
   return [...lists].flatMap(([name, entries]) => {
     if (!recordedNetworks.includes(numberOf(name))) return [];

@@ -54,6 +54,11 @@ export function queryMaker(
   const keys = new Map([...mesh.hosts.values()].map(({ id, key }) => [id, key]));
   // A host that has left the mesh has no key any more. Its id serves as one, so that policies still judge its containers.
   const keyOf = ({ host }: ObservedEnd) => (host === null ? mesh.self : (keys.get(host) ?? (host as PeerKey)));
+  // The DNS no longer leads from a removed host's name to its recorded address.
+  const namesOf = (server: ObservedEnd) => {
+    if (server.type !== "host") return names.of(server);
+    return server.name === null || server.host === null || keys.has(server.host) ? [] : [server.name];
+  };
   const visitors = new Map<string, readonly string[]>();
   return ({ from, to, protocol, port }) => {
     const address = to.address ?? "";
@@ -68,7 +73,7 @@ export function queryMaker(
     const asked = {
       to: address,
       ...serviceOf(protocol, port),
-      names: to.type === "name" && to.name !== null ? [to.name] : names.of(to).map((name) => `${name}.${names.domain}`),
+      names: to.type === "name" && to.name !== null ? [to.name] : namesOf(to).map((name) => `${name}.${names.domain}`),
     } as const;
     if (from.address === null) {
       const family = familyOf(address);

@@ -27,25 +27,52 @@ beforeAll(async () => {
   await sh("h1", "docker run -d --name web --network weave busybox httpd -f -h /www");
   await sh("h2", "docker run -d --name db --network weave busybox httpd -f -h /www");
   await lab.file("www/index.html", "hello\n");
+  await sh("h1", "weave network add ci && docker network create -d weave --ipam-driver weave ci");
+  await sh("h1", "docker run -d --name job --network ci busybox sleep 1000");
   await sh("h2", `weave expose && busybox httpd -p 9100 -h ${lab.directory}/www >/dev/null 2>&1`);
 });
 
 test("the hosts record connections between their containers and the host that is then removed", async () => {
+  await soon(async () => (await attempt("h2", "weave expose --network ci")).status).toBe(0);
   const calls = [
     ["h1", "docker exec web timeout 3 wget -qO- db"],
     ["h1", "docker exec web timeout 3 wget -qO- h2:9100"],
+    ["h1", "docker exec job timeout 3 wget -qO- h2:9100"],
     ["h2", "docker exec db timeout 3 wget -qO- web"],
     ["h2", `curl -s --noproxy '*' -m 3 ${await lab.known("h1", "web")}`],
   ] as const;
   for (const [host, call] of calls) await soon(async () => (await attempt(host, call)).stdout).toContain("hello");
   await soon(async () => (await dryRun(closing("Ingress"))).denied).toHaveLength(3);
-  await soon(async () => (await dryRun(closing("Egress"))).denied).toHaveLength(3);
+  await soon(async () => (await dryRun(closing("Egress"))).denied).toHaveLength(4);
   await sh("h1", "weave host rm --now h2");
 });
 
 test("a policy is checked against the connections from and to the host and its containers", async () => {
   expect(await dryRun(closing("Ingress"))).toEqual({ status: 1, denied: ["db web", "h2 web", "web db"] });
-  expect(await dryRun(closing("Egress"))).toEqual({ status: 1, denied: ["db web", "web db", "web h2"] });
+  const denied = ["db web", "job h2", "web db", "web h2"];
+  expect(await dryRun(closing("Egress"))).toEqual({ status: 1, denied });
+});
+
+test("a policy that allows the host by its name covers the connections to it", async () => {
+  const allowing = (name: string) => `apiVersion: policy.networking.k8s.io/v1alpha2
+kind: ClusterNetworkPolicy
+metadata: { name: only }
+spec:
+  tier: Admin
+  priority: 1
+  subject: { namespaces: {} }
+  egress:
+    - { action: Accept, to: [{ domainNames: [${name}.weave.internal] }] }
+    - { action: Deny, to: [{ networks: [0.0.0.0/0] }] }
+`;
+  expect((await dryRun(allowing("h1"))).denied).toContain("web h2");
+  expect((await dryRun(allowing("h2"))).denied).not.toContain("web h2");
+});
+
+test("an allowlist that has the host's name covers them too", async () => {
+  const allowing = (name: string) => `version: 1\nnetworks: { ci: { egress: ["${name}:9100"] } }\n`;
+  expect(await dryRun(allowing("h1"))).toEqual({ status: 1, denied: ["job h2"] });
+  expect(await dryRun(allowing("h2"))).toEqual({ status: 0, denied: [] });
 });
 
 test("an unrelated change has no unknown verdicts, although the host's facts are gone", async () => {
