@@ -65,7 +65,8 @@ describe.runIf(process.arch === "x64")("a tag on a fork", () => {
     signing = await startSigningServices(join(directory, "signing"), cosign);
     const fork = await copyClone(join(directory, "fork"));
     const remote = `https://${forge.owner}:${forge.token}@${forge.host}/${forge.repository}`;
-    await shell(fork, `git push ${remote} HEAD:refs/heads/main HEAD:refs/tags/${tag}`, {
+    // Over HTTP/2, Debian 12's git can hang at the end of a large upload (https://github.com/git/git/pull/1608).
+    await shell(fork, `git -c http.version=HTTP/1.1 push ${remote} HEAD:refs/heads/main HEAD:refs/tags/${tag}`, {
       GIT_SSL_CAINFO: forge.certificate,
     });
     await runWorkflow(fork);
