@@ -183,8 +183,12 @@ function missingEntry(snapshot: Snapshot, denying: readonly AllowlistFacts[], ho
       note: `${name} resolves to ${destination} (${kind}), which requires an entry with the private: prefix`,
     };
   }
+  // The server of a recorded connection may be gone, and then only the record has its name.
+  const mesh = snapshot.get(meshState);
+  const isRecordedServer =
+    senderAt(hop)?.isRecorded && (mesh.endpointAt(destination) ?? mesh.hostAddressAt(destination));
   // The rules see a replica's address, and only the service's name also covers later replicas.
-  const inMesh = entryAt(destination, hop.connection.to !== destination);
+  const inMesh = entryAt(destination, hop.connection.to !== destination) ?? (isRecordedServer ? listed : undefined);
   const literal = hasPort && familyOf(destination) === "IPv6" ? `[${destination}]` : destination;
   const wanted = withPort(inMesh ?? literal);
   if (listed !== undefined && inMesh === undefined)

@@ -16,6 +16,7 @@ import {
 } from "../../base/ip.ts";
 import { getOrCreate } from "../../base/maps.ts";
 import { isPublicAddress } from "../../base/public-address.ts";
+import { nameOfHost } from "../containers/dns-name.ts";
 import type { DialledConnection, PacketSender } from "../decision/connection.ts";
 import { type BridgeAddress, hostOf, type MeshInterface, type MeshModel, meshState } from "../decision/mesh.ts";
 import { isStop } from "../decision/model.ts";
@@ -54,10 +55,12 @@ export function queryMaker(
   const keys = new Map([...mesh.hosts.values()].map(({ id, key }) => [id, key]));
   // A host that has left the mesh has no key any more. Its id serves as one, so that policies still judge its containers.
   const keyOf = ({ host }: ObservedEnd) => (host === null ? mesh.self : (keys.get(host) ?? (host as PeerKey)));
-  // The DNS no longer leads from a removed host's name to its recorded address.
-  const namesOf = (server: ObservedEnd) => {
-    if (server.type !== "host") return names.of(server);
-    return server.name === null || server.host === null || keys.has(server.host) ? [] : [server.name];
+  const namesOf = (server: ObservedEnd): readonly string[] => {
+    const { type, name, host } = server;
+    if (type === "name" && name !== null) return [name];
+    if (type !== "host") return names.of(server).map((short) => `${short}.${names.domain}`);
+    // The DNS no longer leads from a removed host's name to its recorded address.
+    return name === null || host === null || keys.has(host) ? [] : [nameOfHost(name, names.domain)];
   };
   const visitors = new Map<string, readonly string[]>();
   return ({ from, to, protocol, port }) => {
@@ -70,11 +73,7 @@ export function queryMaker(
     const client = endpointOf(mesh, hasLostRoute ? { ...from, isInRange: false } : from, keyOf(from));
     const server = endpointOf(mesh, to, keyOf(to));
     const endpoints = [client ?? [], server ?? []].flat();
-    const asked = {
-      to: address,
-      ...serviceOf(protocol, port),
-      names: to.type === "name" && to.name !== null ? [to.name] : namesOf(to).map((name) => `${name}.${names.domain}`),
-    } as const;
+    const asked = { to: address, ...serviceOf(protocol, port), names: namesOf(to) } as const;
     if (from.address === null) {
       const family = familyOf(address);
       const clients = getOrCreate(visitors, `${family} ${to.isInRange}`, () =>

@@ -23,6 +23,8 @@ async function dryRun(text: string): Promise<{ readonly status: number; readonly
 }
 
 beforeAll(async () => {
+  // A host's name may have capitals, unlike its name in the DNS.
+  await sh("h1", "weave host rename h2 H2");
   await Promise.all(["h1", "h2"].map((host) => lab.startDocker(host)));
   await sh("h1", "docker run -d --name web --network weave busybox httpd -f -h /www");
   await sh("h2", "docker run -d --name db --network weave busybox httpd -f -h /www");
@@ -44,12 +46,12 @@ test("the hosts record connections between their containers and the host that is
   for (const [host, call] of calls) await soon(async () => (await attempt(host, call)).stdout).toContain("hello");
   await soon(async () => (await dryRun(closing("Ingress"))).denied).toHaveLength(3);
   await soon(async () => (await dryRun(closing("Egress"))).denied).toHaveLength(4);
-  await sh("h1", "weave host rm --now h2");
+  await sh("h1", "weave host rm --now H2");
 });
 
 test("a policy is checked against the connections from and to the host and its containers", async () => {
-  expect(await dryRun(closing("Ingress"))).toEqual({ status: 1, denied: ["db web", "h2 web", "web db"] });
-  const denied = ["db web", "job h2", "web db", "web h2"];
+  expect(await dryRun(closing("Ingress"))).toEqual({ status: 1, denied: ["H2 web", "db web", "web db"] });
+  const denied = ["db web", "job H2", "web H2", "web db"];
   expect(await dryRun(closing("Egress"))).toEqual({ status: 1, denied });
 });
 
@@ -65,14 +67,21 @@ spec:
     - { action: Accept, to: [{ domainNames: [${name}.weave.internal] }] }
     - { action: Deny, to: [{ networks: [0.0.0.0/0] }] }
 `;
-  expect((await dryRun(allowing("h1"))).denied).toContain("web h2");
-  expect((await dryRun(allowing("h2"))).denied).not.toContain("web h2");
+  expect((await dryRun(allowing("h1"))).denied).toContain("web H2");
+  expect((await dryRun(allowing("h2"))).denied).not.toContain("web H2");
 });
 
 test("an allowlist that has the host's name covers them too", async () => {
   const allowing = (name: string) => `version: 1\nnetworks: { ci: { egress: ["${name}:9100"] } }\n`;
-  expect(await dryRun(allowing("h1"))).toEqual({ status: 1, denied: ["job h2"] });
+  expect(await dryRun(allowing("h1"))).toEqual({ status: 1, denied: ["job H2"] });
   expect(await dryRun(allowing("h2"))).toEqual({ status: 0, denied: [] });
+});
+
+test("an entry with the host's name and another port is explained by the port", async () => {
+  const file = await lab.file("plan.yaml", 'version: 1\nnetworks: { ci: { egress: ["h2.weave.internal:80"] } }\n');
+  const { stdout } = await attempt("h1", `weave apply --dry-run --json -f ${file}`);
+  const { denied } = JSON.parse(stdout).connections as PlanView;
+  expect(denied.map(({ sentence }) => sentence)).toEqual([expect.stringMatching(/allow h2\.weave\.internal:9100$/)]);
 });
 
 test("an unrelated change has no unknown verdicts, although the host's facts are gone", async () => {
