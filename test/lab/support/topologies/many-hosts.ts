@@ -6,7 +6,7 @@
  * The benchmark runs older packages here too, so this file uses only long-standing commands and routes.
  */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { setPriority } from "node:os";
+import { cpus, setPriority } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { WeaveClient } from "../../../../api/client.ts";
@@ -109,6 +109,8 @@ export class ManyHosts implements AsyncDisposable {
    */
   async grow(members: readonly string[], hosts: readonly string[]): Promise<void> {
     for (let joined = 0; joined < hosts.length; ) {
+      // The favoured joiner learns the links first, so the others may still be verifying them.
+      if (joined > 0) await this.#awaitSpareProcessorTime();
       const group = hosts.slice(joined, joined + (members.length + joined < singlyFrom ? joinsAtOnce : 1));
       joined += group.length;
       const all = [...members, ...hosts.slice(0, joined)];
@@ -228,6 +230,16 @@ export class ManyHosts implements AsyncDisposable {
     const request = { lab: this.#lab.name, member: host, command: "sh", args };
     const { status, stderr } = await labRun(request, { timeoutMs: waitMsMax });
     if (status !== 0) throw new Error(`cannot mount a tmpfs on ${host}: ${stderr}`);
+  }
+
+  /** Waits until the processors have 200 ms to spare within one second, but no longer than half a minute. */
+  async #awaitSpareProcessorTime(): Promise<void> {
+    const idleMs = () => cpus().reduce((sum, { times }) => sum + times.idle, 0);
+    for (let seconds = 0; seconds < 30; seconds++) {
+      const before = idleMs();
+      await sleep(1_000, undefined, { signal: this.#signal });
+      if (idleMs() - before >= 200) return;
+    }
   }
 
   #setNiceness(host: string, niceness: number): void {
