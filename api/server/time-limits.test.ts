@@ -2,7 +2,6 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { type AddressInfo, connect } from "node:net";
-import { text } from "node:stream/consumers";
 import { expect, test } from "vitest";
 import { checkTimeLimitsWhileConnected } from "./time-limits.ts";
 
@@ -13,7 +12,10 @@ test("a request that never ends is cut off, even after a time without connection
   for (const _round of [1, 2]) {
     const client = connect((server.address() as AddressInfo).port, "127.0.0.1");
     client.write("GET / HTTP/1.1\r\n");
-    expect(await text(client)).toContain("408");
+    // On a busy machine the limit can pass before the server has read the line. A reset then follows the response.
+    client.on("error", (error) => expect(error).toMatchObject({ code: "ECONNRESET" }));
+    const [response] = await once(client, "data");
+    expect(String(response)).toContain("408");
     await expect.poll(() => Reflect.get(server, "connectionsCheckingInterval")).toBe(3_600_000);
   }
 });
