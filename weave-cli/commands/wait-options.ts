@@ -2,8 +2,11 @@
 import type { Command } from "commander";
 import { durationOption } from "./duration-option.ts";
 
-/** It is well above the 11 s after which a host that has lost its power counts as offline. */
-export const defaultWaitMs = 30_000;
+/**
+ * Must be well above the time after which a host without power counts as offline, or that host would fail the command.
+ * This is normally 11 s, but a router that has just started gives its former peers 30 s (mesh/own-record.ts).
+ */
+export const defaultWaitMs = 40_000;
 
 export function withWaitOptions(made: Command): Command {
   return made
