@@ -139,7 +139,8 @@ test("weave connect takes an IPv4 address", async () => {
   await weave(six, "connect", "198.51.100.33");
   await eventually(arrived).toBeGreaterThan(3);
   const target = async () => (await statusOf(six)).targets.find(({ target }) => target.startsWith("198.51.100.33"));
-  await eventually(target).toMatchObject({ state: "already connected" });
+  // The hosts were connected before, and random nonces decide which of the two connections survives.
+  await eventually(target).toMatchObject({ state: expect.stringMatching(/^(already connected|established)$/) });
 });
 
 test("a host that starts before its name server finds its peers when the name server answers", async () => {
