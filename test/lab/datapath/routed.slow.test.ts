@@ -155,6 +155,8 @@ describe.runIf(isFull).each([
     } finally {
       process.kill(pid, "SIGCONT");
     }
+    // The resumed router answers probes, and so both hosts report the path, a moment before it renews the agreement.
+    await until(agreed, { what: "the agreement to be renewed" });
     await pathBecomes(lab, "fast", ["h1", "h2"], ["h2", "h1"]);
     expect(await pings("h1c1", "h2c1")).toBe(true);
   });
