@@ -1,5 +1,6 @@
 /** When a router's heap is worth a collection. */
 import { expect, test } from "vitest";
+import { loadAddon } from "../../host/addon.ts";
 import { compactHeap, heapKeeper } from "./heap.ts";
 
 const megabyte = 1 << 20;
@@ -64,4 +65,12 @@ test("a compaction returns the pages that a few objects kept", { timeout: 60_000
   await compactHeap();
   expect((process.memoryUsage().heapTotal - before) / megabyte).toBeLessThan(15);
   expect(kept).toHaveLength(20_000);
+});
+
+test("a compaction ends even if it begins during another garbage collection", { timeout: 60_000 }, async () => {
+  // Several times, because V8 may start one more collection by itself, which would hide the fault.
+  for (let attempt = 0; attempt < 5; attempt++) {
+    loadAddon().beginCompaction();
+    await expect(compactHeap()).resolves.toBeUndefined();
+  }
 });

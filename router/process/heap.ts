@@ -41,6 +41,7 @@ const smallGrowthPauseMs: Millis = 600_000;
  * later round knows which pages are half empty.
  */
 const rounds = 3;
+const retryEveryMs: Millis = 1_000;
 const workBytesMin = 16 << 20;
 
 const collections = new FinalizationRegistry<() => void>((ended) => ended());
@@ -70,12 +71,16 @@ export function collectGarbageAfterWork(): void {
 
 /** Resolves when the free pages are returned. The process continues its work meanwhile. */
 export async function compactHeap(): Promise<void> {
-  for (let round = 0; round < rounds; round++)
+  for (let round = 0; round < rounds; round++) {
+    // V8 ignores the request while a collection is under way, and that collection may spare the new object below.
+    const retry = setInterval(() => loadAddon().beginCompaction(), retryEveryMs).unref();
     await new Promise<void>((resolve) => {
       // Register a throwaway object. Only a full collection finalizes it, so its finalizer signals the round's end.
       collections.register({}, resolve);
       loadAddon().beginCompaction();
     });
+    clearInterval(retry);
+  }
   loadAddon().returnFreeMemory();
 }
 
