@@ -112,8 +112,7 @@ function meshListsOfRecorded(snapshot: Snapshot, client: MeshInterface, hop: Hop
   const mesh = snapshot.get(meshState);
   const server = mesh.endpointAt(destination);
   const interfaces = recordedNetworks.map((network) => ({ network }));
-  const recordedNames = server || mesh.hostAddressAt(destination) ? (hop.connection.names ?? []) : [];
-  const serverNames = server ? [`${server.name}.${domain}`, ...recordedNames] : recordedNames;
+  const serverNames = recordedNamesOf(snapshot, hop);
   const isServer = (name: string) => serverNames.includes(name) || serverNames.includes(`${name}.${domain}`);
   return [...lists].flatMap(([name, entries]) => {
     if (!recordedNetworks.includes(numberOf(name))) return [];
@@ -130,6 +129,15 @@ function meshListsOfRecorded(snapshot: Snapshot, client: MeshInterface, hop: Hop
     const names = entries.filter((entry) => "name" in entry);
     return { sources: [], list: { scope: "mesh", name }, names, permissions };
   });
+}
+
+/** Returns the names in the mesh's DNS that the record of a connection has for its server, which may be gone. */
+function recordedNamesOf(snapshot: Snapshot, hop: Hop): readonly string[] {
+  const { destination } = hop.original;
+  const mesh = snapshot.get(meshState);
+  if (!senderAt(hop)?.isRecorded || !(mesh.endpointAt(destination) ?? mesh.hostAddressAt(destination))) return [];
+  const { domain } = snapshot.get(meshListsState);
+  return (hop.connection.names ?? []).filter((name) => name.endsWith(`.${domain}`));
 }
 
 /** Returns the container whose packet enters its own host on this hop, by whichever of its interfaces. */
@@ -183,12 +191,13 @@ function missingEntry(snapshot: Snapshot, denying: readonly AllowlistFacts[], ho
       note: `${name} resolves to ${destination} (${kind}), which requires an entry with the private: prefix`,
     };
   }
-  // The server of a recorded connection may be gone, and then only the record has its name.
-  const mesh = snapshot.get(meshState);
-  const isRecordedServer =
-    senderAt(hop)?.isRecorded && (mesh.endpointAt(destination) ?? mesh.hostAddressAt(destination));
   // The rules see a replica's address, and only the service's name also covers later replicas.
-  const inMesh = entryAt(destination, hop.connection.to !== destination) ?? (isRecordedServer ? listed : undefined);
+  const holder = entryAt(destination, hop.connection.to !== destination);
+  // The address of a recorded server may be free by now, or belong to another container.
+  const recorded = recordedNamesOf(snapshot, hop);
+  const isHolder = (own: string) => own === holder || own === `${holder}.${snapshot.get(meshListsState).domain}`;
+  const isSameServer = recorded.length === 0 || (holder !== undefined && recorded.some(isHolder));
+  const inMesh = isSameServer ? holder : (recorded.find((own) => own === listed) ?? recorded[0]);
   const literal = hasPort && familyOf(destination) === "IPv6" ? `[${destination}]` : destination;
   const wanted = withPort(inMesh ?? literal);
   if (listed !== undefined && inMesh === undefined)

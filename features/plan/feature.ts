@@ -3,9 +3,11 @@ import { invalidField } from "../../api/error.ts";
 import type { PlannedConnectionView, PlanView } from "../../api/plan.ts";
 import { type RequestOf, type RouteName, routes } from "../../api/routes.ts";
 import { readRequest } from "../../api/server/request.ts";
+import { nameFor } from "../containers/dns-name.ts";
 import type { Decisions } from "../decision/feature.ts";
 import type { Feature, FeatureContext } from "../feature.ts";
 import type { HostPolicy } from "../policy/host-policy.ts";
+import type { ObservedEnd } from "../suggest/connections.ts";
 import { type RecordsDeps, readRecords } from "../suggest/records.ts";
 import { allowlistPreviews } from "./allowlist-previews.ts";
 import { effectsOf } from "./effect.ts";
@@ -78,7 +80,10 @@ async function plan(deps: Deps, previews: readonly Preview[]): Promise<PlanView>
     },
     {
       domain: deps.domain,
-      of: ({ host, name, services = [] }) => [...services, ...(dnsNames.get(`${host} ${name}`) ?? [])],
+      of: (server) => [
+        ...(server.services ?? []),
+        ...(dnsNames.get(`${server.host} ${server.name}`) ?? formerNameOf(server, deps.domain)),
+      ],
     },
   );
   const list = () => new Map<string, PlannedConnectionView>();
@@ -105,4 +110,9 @@ async function plan(deps: Deps, previews: readonly Preview[]): Promise<PlanView>
     stillDenied: [...lists.stillDenied.values()],
     unchecked: predictions.flatMap(({ isIncomplete }, at) => (isIncomplete ? at : [])),
   };
+}
+
+/** Returns the DNS name that a stopped container had and its replacement will have, without the domain. */
+function formerNameOf({ type, name, isInRange }: ObservedEnd, domain: string): readonly string[] {
+  return type === "container" && name !== null && isInRange ? [nameFor(name, domain).slice(0, -domain.length - 1)] : [];
 }

@@ -31,6 +31,10 @@ beforeAll(async () => {
   await lab.file("www/index.html", "hello\n");
   await sh("h1", "weave network add ci && docker network create -d weave --ipam-driver weave ci");
   await sh("h1", "docker run -d --name job --network ci busybox sleep 1000");
+  // An allowlist always allows its own network, so this client needs a server in another one.
+  await sh("h1", "docker create --name build --network ci busybox sleep 1000");
+  await sh("h1", "docker network connect weave build && docker start build");
+  await sh("h2", "docker run -d --name MyCache --network weave busybox httpd -f -h /www");
   await sh("h2", `weave expose && busybox httpd -p 9100 -h ${lab.directory}/www >/dev/null 2>&1`);
 });
 
@@ -40,22 +44,24 @@ test("the hosts record connections between their containers and the host that is
     ["h1", "docker exec web timeout 3 wget -qO- db"],
     ["h1", "docker exec web timeout 3 wget -qO- h2:9100"],
     ["h1", "docker exec job timeout 3 wget -qO- h2:9100"],
+    ["h1", "docker exec build timeout 3 wget -qO- mycache"],
     ["h2", "docker exec db timeout 3 wget -qO- web"],
     ["h2", `curl -s --noproxy '*' -m 3 ${await lab.known("h1", "web")}`],
   ] as const;
   for (const [host, call] of calls) await soon(async () => (await attempt(host, call)).stdout).toContain("hello");
-  await soon(async () => (await dryRun(closing("Ingress"))).denied).toHaveLength(3);
-  await soon(async () => (await dryRun(closing("Egress"))).denied).toHaveLength(4);
+  await soon(async () => (await dryRun(closing("Ingress"))).denied).toHaveLength(4);
+  await soon(async () => (await dryRun(closing("Egress"))).denied).toHaveLength(5);
   await sh("h1", "weave host rm --now H2");
 });
 
 test("a policy is checked against the connections from and to the host and its containers", async () => {
-  expect(await dryRun(closing("Ingress"))).toEqual({ status: 1, denied: ["H2 web", "db web", "web db"] });
-  const denied = ["db web", "job H2", "web H2", "web db"];
-  expect(await dryRun(closing("Egress"))).toEqual({ status: 1, denied });
+  const incoming = ["H2 web", "build MyCache", "db web", "web db"];
+  expect(await dryRun(closing("Ingress"))).toEqual({ status: 1, denied: incoming });
+  const outgoing = ["build MyCache", "db web", "job H2", "web H2", "web db"];
+  expect(await dryRun(closing("Egress"))).toEqual({ status: 1, denied: outgoing });
 });
 
-test("a policy that allows the host by its name covers the connections to it", async () => {
+test("a policy that allows the host or a container by its name covers the connections to it", async () => {
   const allowing = (name: string) => `apiVersion: policy.networking.k8s.io/v1alpha2
 kind: ClusterNetworkPolicy
 metadata: { name: only }
@@ -69,16 +75,19 @@ spec:
 `;
   expect((await dryRun(allowing("h1"))).denied).toContain("web H2");
   expect((await dryRun(allowing("h2"))).denied).not.toContain("web H2");
+  expect((await dryRun(allowing("h2"))).denied).toContain("web db");
+  expect((await dryRun(allowing("db"))).denied).not.toContain("web db");
 });
 
-test("an allowlist that has the host's name covers them too", async () => {
-  const allowing = (name: string) => `version: 1\nnetworks: { ci: { egress: ["${name}:9100"] } }\n`;
-  expect(await dryRun(allowing("h1"))).toEqual({ status: 1, denied: ["job H2"] });
-  expect(await dryRun(allowing("h2"))).toEqual({ status: 0, denied: [] });
+const allowlistOf = (...entries: readonly string[]) => `version: 1\nnetworks: { ci: { egress: [${entries}] } }\n`;
+
+test("an allowlist that has their names covers them too", async () => {
+  expect(await dryRun(allowlistOf("h1:9100"))).toEqual({ status: 1, denied: ["build MyCache", "job H2"] });
+  expect(await dryRun(allowlistOf("h2:9100", "mycache:80"))).toEqual({ status: 0, denied: [] });
 });
 
-test("an entry with the host's name and another port is explained by the port", async () => {
-  const file = await lab.file("plan.yaml", 'version: 1\nnetworks: { ci: { egress: ["h2.weave.internal:80"] } }\n');
+test.for(["h2:80", "h2.weave.internal:80", "h1:80"])("with the entry %s, the denial names the host", async (entry) => {
+  const file = await lab.file("plan.yaml", allowlistOf(entry, "mycache:80"));
   const { stdout } = await attempt("h1", `weave apply --dry-run --json -f ${file}`);
   const { denied } = JSON.parse(stdout).connections as PlanView;
   expect(denied.map(({ sentence }) => sentence)).toEqual([expect.stringMatching(/allow h2\.weave\.internal:9100$/)]);
