@@ -9,14 +9,25 @@ import { run } from "../host/run.ts";
 
 const inClone = (path: string) => join(import.meta.dirname, "..", path);
 const timeoutMs = 60_000;
+const compileMs = 600_000;
 const glibcOf = (...paths: string[]) => run("sh", [inClone("deploy/package/glibc.sh"), ...paths], { timeoutMs });
 /** Debian 12 builds the releases. A newer C library gives the same sources newer symbols. */
 const buildsReleases = (await run("getconf", ["GNU_LIBC_VERSION"])).stdout === "glibc 2.36\n";
 
-test.runIf(buildsReleases)("the native parts and Node need no more than RHEL 9 has", async () => {
-  const parts = globSync(inClone("build/{datapath.node,host.node,weave-line}"));
-  expect((await glibcOf("--portable", ...parts, process.execPath)).stdout).toBe("2.34 11\n");
-});
+test.runIf(buildsReleases)(
+  "the native parts and Node need no more than RHEL 9 has",
+  { timeout: compileMs },
+  async () => {
+    // Packages are compiled with Debian's g++, but the clone may have been compiled with a newer one.
+    const out = "build/debian-compiler";
+    const goals = ["datapath.node", "host.node", "weave-line"].map((name) => `${out}/${name}`);
+    await run("make", ["-C", inClone("."), "locked=1", "CXX=/usr/bin/g++", `out=${out}`, ...goals], {
+      timeoutMs: compileMs,
+    });
+    const parts = goals.map(inClone);
+    expect((await glibcOf("--portable", ...parts, process.execPath)).stdout).toBe("2.34 11\n");
+  },
+);
 
 /** Returns a folder with a program that calls the function `name`. */
 async function programCalling(name: string): Promise<string> {

@@ -1,7 +1,8 @@
 /**
- * `node bundle.ts TREE [--no-inventory]`: bundles our sources into the package folder TREE. The programs become plain
- * JavaScript that includes the npm packages they use. The inventory (inventory.ts) lists all contents, including Node if
- * TREE has a copy of it. The output is the same, whatever directory the build runs in.
+ * `node bundle.ts TREE [NATIVE]`: bundles our sources into the package folder TREE. The programs become plain
+ * JavaScript that includes the npm packages they use. With NATIVE, the folder in which the native parts were built, it
+ * also writes the inventory (inventory.ts). That lists all contents, including Node if TREE has a copy of it. The output
+ * is the same, whatever directory the build runs in.
  */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
@@ -29,16 +30,22 @@ interface Manifest {
 }
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
-const [tree = "", flag] = process.argv.slice(2);
+const [tree = "", native] = process.argv.slice(2);
 const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as Manifest;
 
 const names = await bundle();
 writeManifest();
-if (flag !== "--no-inventory") {
+if (native !== undefined) {
   const bundled = [...names].map((name) => npmPart(name));
   const packages = join(tree, "node_modules");
   const installed = existsSync(packages) ? readdirSync(packages).map((name) => npmPart(name, packages)) : [];
-  writeInventory(tree, manifest.version, [...bundled, ...installed, ...pageParts(), ...linkedParts(), boringSslPart()]);
+  writeInventory(tree, manifest.version, [
+    ...bundled,
+    ...installed,
+    ...pageParts(),
+    ...linkedParts(),
+    boringSslPart(native),
+  ]);
 }
 
 /**

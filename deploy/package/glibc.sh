@@ -23,7 +23,7 @@ release_of() {
     GLIBC_*) getconf GNU_LIBC_VERSION ;;
     GLIBCXX_3.4 | GLIBCXX_3.4.? | GLIBCXX_3.4.[12]? | CXXABI_1.3 | CXXABI_1.3.? | CXXABI_1.3.1[0-3] | GCC_?.*) echo "gcc $oldest_gcc" ;;
     GLIBCXX_3.4.30) echo gcc 12 ;;
-    *) echo "gcc $(g++ -dumpversion | cut -d. -f1)" ;;
+    *) echo "gcc $(/usr/bin/g++ -dumpversion | cut -d. -f1)" ;;
   esac
 }
 

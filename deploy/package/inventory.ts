@@ -80,7 +80,7 @@ const commonLicenses: Readonly<Record<string, readonly string[]>> = {
  * them.
  */
 export function linkedParts(): readonly InventoryPart[] {
-  const compiler = execFileSync("g++", ["-dumpversion"], { encoding: "utf8" }).trim().split(".")[0];
+  const compiler = execFileSync("/usr/bin/g++", ["-dumpversion"], { encoding: "utf8" }).trim().split(".")[0];
   const linked = [
     ["libsodium-dev", "libsodium", "ISC"],
     ["nlohmann-json3-dev", "JSON for Modern C++", "MIT"],
@@ -102,9 +102,9 @@ export function linkedParts(): readonly InventoryPart[] {
   });
 }
 
-/** Describes BoringSSL. Its version is that of the Rust crate from which `datapath/native/boringssl.sh` takes it. */
-export function boringSslPart(): InventoryPart {
-  const read = (file: string) => readFileSync(join(root, "build/boringssl", file), "utf8");
+/** Describes the BoringSSL in the folder `native`. Its version is that of the Rust crate that contains it. */
+export function boringSslPart(native: string): InventoryPart {
+  const read = (file: string) => readFileSync(join(native, "boringssl", file), "utf8");
   const [crate = "", version = "", content = ""] = read("crate").trim().split(" ");
   return {
     name: "BoringSSL",

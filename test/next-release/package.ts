@@ -23,7 +23,7 @@ export async function buildNextPackage(deb: string): Promise<string> {
   try {
     copyEdited(sources, edits);
     const bundle = `cd usr/libexec/weave; rm -r shared; umask 022
-      "${process.execPath}" "${sources}/deploy/package/bundle.ts" "$PWD" --no-inventory; cd ../../..`;
+      "${process.execPath}" "${sources}/deploy/package/bundle.ts" "$PWD"; cd ../../..`;
     return await withVersion(deb, releases.next.version, bundle);
   } finally {
     rmSync(sources, { recursive: true });

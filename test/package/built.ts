@@ -96,7 +96,7 @@ export function hashOf(file: string): string {
  */
 export async function expectBoringSsl(
   tree: string,
-  architecture: string = process.arch,
+  architecture: string = debianArchitecture,
   node = [process.execPath],
   builtIn = clone,
 ) {
@@ -104,10 +104,7 @@ export async function expectBoringSsl(
   const fastCode = architecture === "arm64" ? "aes_gcm_enc_kernel" : "aes_gcm_enc_update_vaes_avx2";
   expect(readFileSync(datapath).includes(fastCode), `${datapath} contains ${fastCode}`).toBe(true);
   // The program does not export its ciphers. The test hooks are linked from the same objects.
-  const isCrossCompiled = architecture === "arm64" && process.arch !== "arm64";
-  const hooks = join(isCrossCompiled ? join(builtIn, "build/arm64") : clone, "build/testing/hooks.node");
-  // A package's build does not link the hooks again, so they may still have OpenSSL.
-  if (!isCrossCompiled) await run("make", ["-C", clone, "testing"], { timeoutMs: 10 * minute });
+  const hooks = join(builtIn, "build", architecture, "build/testing/hooks.node");
   const [program, ...words] = [...node, join(clone, "datapath/testing/compare-aead.ts"), hooks];
   expect((await run(program, words, { timeoutMs: 10 * minute })).stdout).toBe("BoringSSL\n");
 }

@@ -8,7 +8,7 @@ umask 022
 tree=build/bundle.new
 rm -rf $tree
 mkdir -p $tree/build
-"$1" deploy/package/bundle.ts $tree --no-inventory
+"$1" deploy/package/bundle.ts $tree
 for script in weave router/supervisor.sh weave-cli/lab/namespaces.sh; do install -D $script $tree/$script; done
 ln -s ../../deploy ../../node_modules $tree
 for part in build/*.node build/*.bpf.o build/weave-* build/map; do ln -s "../../../$part" $tree/build; done
