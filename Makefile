@@ -35,7 +35,7 @@ object = $(out)/objects/$1.o
 standard := $(out)/objects/standard.h
 
 # $(call flags,SOURCE)
-flags = -std=c++17 $(warnings) $(optimize) $(sanitize) -fPIC -fvisibility=hidden -DNAPI_VERSION=9 \
+flags = -std=c++23 $(warnings) $(optimize) $(sanitize) -fPIC -fvisibility=hidden -DNAPI_VERSION=9 \
   -isystem node_modules/node-api-headers/include $(flags.$(patsubst %/,%,$(dir $1))) $(flags.$1)
 flags.cni/native := -Os -fno-rtti -ffunction-sections -fdata-sections
 flags.datapath/native/sessions/aead_boringssl.cc := -isystem build/boringssl/include
@@ -102,7 +102,7 @@ mutated: build/mutation/thread-bench ; @:
 build/mutation/thread-bench: build/mutation/mutated.o $(bench)
 	$(call link,-z muldefs -l:libsodium.a -lcrypto)
 build/mutation/mutated.o: build/mutation/mutated.cc test/mutation/switches.h
-	@echo "compile $<" && $(CXX) -std=c++17 -fPIC -fvisibility=hidden -include test/mutation/switches.h -c $< -o $@
+	@echo "compile $<" && $(CXX) -std=c++23 -fPIC -fvisibility=hidden -include test/mutation/switches.h -c $< -o $@
 $(out)/testing/hooks.node: $(cipher) $(out)/objects/cipher
 $(out)/testing/hooks-openssl.node: $(openssl)
 # -Bsymbolic binds libsodium and BoringSSL inside the addon. Node has functions of the same names.
@@ -150,7 +150,7 @@ lint:
 	@clang-format --dry-run -Werror $(formatted)
 	@rm -rf build/lint && mkdir build/lint && cp --parents $(formatted) build/lint
 	@cd build/lint && sed -Ei 's/\b([0-9]+)_m?s\b/\1ULL/g' $(formatted) && \
-	  cppcheck -q -j$(shell nproc) --std=c++17 --library=posix --enable=warning,performance,portability --inline-suppr \
+	  cppcheck -q -j$(shell nproc) --std=c++20 --library=posix --enable=warning,performance,portability --inline-suppr \
 	  --error-exitcode=1 --template=gcc -D__x86_64__ '-Dbpf_object__for_each_program(a,b)=' '-Dbpf_object__for_each_map(a,b)=' $(sources)
 
 endif

@@ -29,7 +29,7 @@ printf '%s\n' crypto/fipsmodule/bcm.cc crypto/cipher/e_chacha20poly1305.cc crypt
   crypto/poly1305/poly1305.cc crypto/poly1305/poly1305_vec.cc crypto/err/err.cc crypto/mem.cc crypto/thread_pthread.cc \
   crypto/crypto.cc crypto/cpu_intel.cc crypto/cpu_aarch64_linux.cc \
   gen/bcm/*aes*-linux.S gen/bcm/ghash*-linux.S gen/crypto/chacha*-linux.S |
-  xargs -n 1 -P "$(nproc)" g++ -c -std=c++17 -O2 -DNDEBUG -DBORINGSSL_IMPLEMENTATION -Iinclude -fPIC -fvisibility=hidden \
+  xargs -n 1 -P "$(nproc)" g++ -c -std=c++23 -O2 -DNDEBUG -DBORINGSSL_IMPLEMENTATION -Iinclude -fPIC -fvisibility=hidden \
     -fno-strict-aliasing -fno-exceptions -fno-rtti -fstack-protector-strong -ffunction-sections -fdata-sections \
     -fno-tree-slp-vectorize -Wa,--noexecstack
 

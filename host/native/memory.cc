@@ -3,7 +3,7 @@
 
 #include "addon.h"
 
-// V8's functions are declared by hand, because Node-API has no call for memory pressure and V8's headers need C++20.
+// V8's functions are declared by hand, because Node-API has no call for memory pressure, and node-api-headers lacks V8's headers.
 // The pinned Node version exports both functions.
 namespace v8 {
 enum class MemoryPressureLevel { kNone, kModerate, kCritical };

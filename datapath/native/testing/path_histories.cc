@@ -124,7 +124,7 @@ class History {
     // The last byte of an address names the host.
     if (isPrivate(to) && plan_.value("isPrivateTranslated", false)) from.ip[14] = 99;
     memcpy(from.local.data(), to.ip, from.local.size());
-    at(arrival, [=, datagram = std::vector<uint8_t>(bytes, bytes + length)]() mutable {
+    at(arrival, [=, this, datagram = std::vector<uint8_t>(bytes, bytes + length)]() mutable {
       arrive(receiver, passage, [&](Datapath &datapath) { datapath.receiver.receive(datagram.data(), datagram.size(), from); });
     });
   }
