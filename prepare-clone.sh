@@ -8,11 +8,11 @@ usage='usage: ./weave --install [WHAT]
 Install what a clone needs. ./weave, ./test/run and npm test do this automatically.
 Root is needed only to install missing Debian packages, which is done with sudo.
 
-  (nothing)  everything that weave needs to run: Debian packages, npm packages, Node 24 and the native code
+  (nothing)  everything that weave needs to run: Debian packages, npm packages, Node 26 and the native code
   dev        also everything that the tests need, including Docker, podman and Chromium
   check      the formatter, linter and type checker
   compiler   only the Debian packages that weave needs
-  node       Node 24 and the npm packages that weave uses; needs no root and no compiler
+  node       Node 26 and the npm packages that weave uses; needs no root and no compiler
   npm        also the npm packages that the tests use
   map        the web page that `weave map` serves
   boringssl  the faster encryption library that the packages use; to go back to OpenSSL, remove build/boringssl'
@@ -187,8 +187,10 @@ install_npm() {
     require_npm
     rm -f build/npm
     if [ ! -x "$node" ] || [ "$wanted" = product ]; then
-      step "installing Node 24 and weave's npm packages" npm_install --omit=dev
+      step "installing Node 26 and weave's npm packages" npm_install --omit=dev
       [ -x "$node" ] || stop "npm did not install $node" "Node is an optional package: remove 'omit=optional' from your npm configuration"
+      # A minimal system lacks this library, which Node needs. The compiler's packages include it.
+      "$node" --version >/dev/null 2>&1 || sh deploy/clone/apt-install.sh libatomic1
     fi
     [ "$wanted" = product ] || step "installing the npm packages for development" npm_install --include=dev
   fi

@@ -1,10 +1,10 @@
 /** The order of queued bytes, and the cost of tiny chunks. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ByteQueue } from "./byte-queue.ts";
 
-test("bytes leave in order, and later pushes change neither a taken view nor a pushed chunk", () => {
-  fc.assert(
+test("bytes leave in order, and later pushes change neither a taken view nor a pushed chunk", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.uint8Array({ maxLength: 20 }), fc.nat(20))), (steps) => {
       const sent = steps.flatMap(([chunk]) => [...chunk]);
       const queue = new ByteQueue();

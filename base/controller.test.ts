@@ -1,6 +1,6 @@
 /** The controller loop and the barrier, in virtual time. */
 import { setImmediate as nextTurn } from "node:timers/promises";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Barrier } from "./barrier.ts";
 import { type ControllerSpec, Controllers } from "./controller.ts";
@@ -175,7 +175,7 @@ describe("the barrier", () => {
   test("waits for a whole chain, in any order of creation, with or without continuous changes", async () => {
     const orders = fc.shuffledSubarray([0, 1, 2, 3, 4], { minLength: 5 });
     const delays = fc.array(fc.constantFrom(0, 10, 30), { minLength: 5, maxLength: 5 });
-    const property = fc.asyncProperty(orders, delays, fc.boolean(), async (order, delaysMs, isBusy) => {
+    const property = fc.property(orders, delays, fc.boolean(), async (order, delaysMs, isBusy) => {
       const { add, barrier, clock, pass } = setUp();
       const links = Array.from({ length: 6 }, () => new Variable(0));
       const link = (at: number) => links[at] as Variable<number>;

@@ -45,8 +45,7 @@ export function ignoring(code: string): (error: unknown) => undefined {
 
 /** The outcome of decoding or checking untrusted input; never thrown. */
 export type Result<T, E = string> =
-  | { readonly ok: true; readonly value: T }
-  | { readonly ok: false; readonly error: E };
+  { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: E };
 
 export function ok<T>(value: T): { readonly ok: true; readonly value: T } {
   return { ok: true, value };

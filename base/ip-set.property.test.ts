@@ -1,5 +1,5 @@
 /** An `IpSet` agrees with a set of single addresses. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { formatCidr, formatIpv4 } from "./address.ts";
 import { type IpRange, ipFamilies, ipValue } from "./ip.ts";
@@ -33,15 +33,15 @@ function expectSet(set: IpSet, expected: ReadonlySet<string>): void {
   }
 }
 
-test("a union has the addresses of all its items", () => {
-  fc.assert(
+test("a union has the addresses of all its items", async () => {
+  await fc.assert(
     fc.property(ranges, ranges, (a, b) => expectSet(IpSet.of([IpSet.of(a), ...b]), modelOf([...a, ...b]))),
     runs,
   );
 });
 
-test("a difference has the remaining addresses", () => {
-  fc.assert(
+test("a difference has the remaining addresses", async () => {
+  await fc.assert(
     fc.property(ranges, ranges, (a, b) =>
       expectSet(IpSet.of(a).without(IpSet.of(b)), modelOf(a).difference(modelOf(b))),
     ),
@@ -49,8 +49,8 @@ test("a difference has the remaining addresses", () => {
   );
 });
 
-test("a set covers exactly its subsets", () => {
-  fc.assert(
+test("a set covers exactly its subsets", async () => {
+  await fc.assert(
     fc.property(ranges, fc.array(range, { maxLength: 2 }), (a, b) => {
       expect(IpSet.of(a).covers(IpSet.of(b))).toBe(modelOf(a).isSupersetOf(modelOf(b)));
     }),
@@ -58,8 +58,8 @@ test("a set covers exactly its subsets", () => {
   );
 });
 
-test("the forms for nftables and for the ring have the set's addresses", () => {
-  fc.assert(
+test("the forms for nftables and for the ring have the set's addresses", async () => {
+  await fc.assert(
     fc.property(ranges, (all) => {
       const set = IpSet.of(all);
       expect(set.intervals().map(({ from, to }) => [ipValue(from), ipValue(to)])).toEqual(
@@ -73,8 +73,8 @@ test("the forms for nftables and for the ring have the set's addresses", () => {
   );
 });
 
-test("an IPv4 address or network gives the same set in each representation", () => {
-  fc.assert(
+test("an IPv4 address or network gives the same set in each representation", async () => {
+  await fc.assert(
     fc.property(fc.nat(2 ** 32 - 1), fc.nat(32), (address, prefixLength) => {
       const cidr = { address, prefixLength };
       expect(IpSet.of([cidr])).toEqual(IpSet.of([formatCidr(cidr)]));

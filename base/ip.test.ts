@@ -1,7 +1,7 @@
 /** The parser and the printer of addresses, compared with those of Node. */
 
 import { BlockList, isIP } from "node:net";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   familyOf,
@@ -35,12 +35,12 @@ const nearlyValidText = fc.oneof(
     .map(([text, at, cut, piece]) => text.slice(0, at % text.length) + piece + text.slice((at % text.length) + cut)),
 );
 
-test("the parser accepts the same addresses as node:net", () => {
+test("the parser accepts the same addresses as node:net", async () => {
   const property = fc.property(fc.oneof(validText, nearlyValidText), (text) => {
     const ip = parseIp(text);
     expect(ip === undefined ? "IPv0" : familyOf(ip)).toBe(`IPv${isIP(text)}`);
   });
-  fc.assert(property, { numRuns: 5000 });
+  await fc.assert(property, { numRuns: 5000 });
 });
 
 test.each(["", "010.0.0.1", "0x7f.0.0.1", "127.1", "1.2.3.4\n", "::ffff:1.02.3.4", "fe80::1%eth0", "[::1]", "::1/128"])(
@@ -48,15 +48,15 @@ test.each(["", "010.0.0.1", "0x7f.0.0.1", "127.1", "1.2.3.4\n", "::ffff:1.02.3.4
   (text) => expect(parseIp(text)).toBeUndefined(),
 );
 
-test("every spelling of an IPv6 address becomes the one that URL prints", () => {
+test("every spelling of an IPv6 address becomes the one that URL prints", async () => {
   const spelling = fc.oneof(fc.ipV6(), bytesOfLength(16).map(ipFromBytes));
   const property = fc.property(spelling, (text) => {
     expect(`[${parseIp(text.toUpperCase())}]`).toBe(new URL(`http://[${text}]`).hostname);
   });
-  fc.assert(property, { numRuns: 2000 });
+  await fc.assert(property, { numRuns: 2000 });
 });
 
-test("bytes, number and text convert to each other without loss", () => {
+test("bytes, number and text convert to each other without loss", async () => {
   const property = fc.property(anyBytes, (bytes) => {
     const ip = ipFromBytes(bytes);
     expect(parseIp(ip)).toBe(ip);
@@ -65,10 +65,10 @@ test("bytes, number and text convert to each other without loss", () => {
     expect(low32Bits(ip)).toBe(Buffer.from(bytes.slice(-4)).readUInt32BE());
     expect(ipFromValue(familyOf(ip), ipValue(ip))).toBe(ip);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
-test("a prefix contains the same addresses as a subnet of node:net", () => {
+test("a prefix contains the same addresses as a subnet of node:net", async () => {
   const property = fc.property(anyBytes, fc.nat(128), fc.nat(127), (bytes, anyLength, anyBit) => {
     const [length, bit] = [anyLength % (8 * bytes.length + 1), anyBit % (8 * bytes.length)];
     const ip = ipFromBytes(bytes);
@@ -81,7 +81,7 @@ test("a prefix contains the same addresses as a subnet of node:net", () => {
     expect(prefixContains(prefix, other)).toBe(subnet.check(other, family));
     expect(masked(prefix) === masked(prefixOf(other, length))).toBe(subnet.check(other, family));
   });
-  fc.assert(property, { numRuns: 1000 });
+  await fc.assert(property, { numRuns: 1000 });
 });
 
 test("a prefix contains no address of the other family", () => {

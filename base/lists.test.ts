@@ -1,12 +1,12 @@
 /** The replacements for calls with spread arguments do what those calls do, and also take very long lists. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { joinBytes, latin1Decode } from "./bytes.ts";
 import { maxOf, minOf, pushAll, replaceRange } from "./lists.ts";
 
-test("`replaceRange` equals `splice`", () => {
+test("`replaceRange` equals `splice`", async () => {
   const numbers = fc.array(fc.integer());
-  fc.assert(
+  await fc.assert(
     fc.property(numbers, numbers, numbers, numbers, (before, replaced, after, items) => {
       const list = [...before, ...replaced, ...after];
       replaceRange(list, before.length, replaced.length, items);

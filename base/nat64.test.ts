@@ -1,5 +1,5 @@
 /** The address formats of NAT64, and the untrusted answers from which a prefix is learned. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Ip, ipFromBytes, masked, type Prefix, parseIp, prefixContains, prefixOf } from "./ip.ts";
 import { extracted, prefixesIn, prefixLengths, synthesized, wellKnownPrefix } from "./nat64.ts";
@@ -26,8 +26,8 @@ test.each([
   expect(prefixesIn([answer, answer])).toEqual([prefix]);
 });
 
-test("exactly the public IPv4 addresses are translated, and come back unchanged", () => {
-  fc.assert(
+test("exactly the public IPv4 addresses are translated, and come back unchanged", async () => {
+  await fc.assert(
     fc.property(prefixes, ipv4s, (prefix, ipv4) => {
       const address = synthesized(prefix, ipv4);
       expect(prefixContains(prefix, address)).toBe(isPublicAddress(ipv4, []));
@@ -66,8 +66,8 @@ test.each([
   expect(prefixesIn([answer, "64:ff9b::c000:aa"])).toEqual([wellKnownPrefix]);
 });
 
-test("any answer yields at most one prefix, which contains it", () => {
-  fc.assert(
+test("any answer yields at most one prefix, which contains it", async () => {
+  await fc.assert(
     fc.property(fc.oneof(fc.string(), fc.ipV6()), (answer) => {
       const found = prefixesIn([answer]);
       expect(found.length <= 1 && found.every((prefix) => prefixContains(prefix, answer as Ip))).toBe(true);

@@ -108,7 +108,7 @@ function kernelRandomBytes(length: number): Buffer {
   const bytes = randomBytes(length);
   const fresh = Buffer.alloc(length);
   urandom ??= openSync("/dev/urandom", "r");
-  for (let filled = 0; filled < length; ) {
+  for (let filled = 0; filled < length;) {
     const count = readSync(urandom, fresh, filled, length - filled, null);
     assert(count > 0, "/dev/urandom is the kernel's device");
     filled += count;

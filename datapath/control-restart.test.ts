@@ -1,5 +1,5 @@
 /** The control machine when routers and processes end and start again, under virtual time. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { processProtocol } from "./process-messages.ts";
 import { expectAgreement, pinging } from "./testing/expectations.ts";
@@ -162,13 +162,13 @@ describe("restarts", () => {
     expectAgreement(mesh, 1);
   });
 
-  it("and lost messages in any order end in agreement once it is quiet", () => {
+  it("and lost messages in any order end in agreement once it is quiet", async () => {
     const act = fc.record({
       what: fc.constantFrom("router", "process", "ping", "wait", "storm", "calm"),
       host: fc.nat(2),
       ms: fc.integer({ min: 1, max: 40 }).map((n) => n * 100),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(), fc.array(act, { maxLength: 12 }), fc.boolean(), (seed, acts, neighbours) => {
         const mesh = new ToyMesh(3, seed);
         if (!neighbours) mesh.isNeighbour = (x, y) => x + y !== 2;

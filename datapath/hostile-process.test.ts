@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach, describe, expect, it } from "vitest";
 import { ProcessClient } from "./process-client.ts";
 import { type FromProcess, readEvent } from "./process-messages.ts";
@@ -105,8 +105,8 @@ function hex(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString("hex");
 }
 
-it("valid events in any order and with any values end no router", () => {
-  fc.assert(
+it("valid events in any order and with any values end no router", async () => {
+  await fc.assert(
     fc.property(fc.array(event, { maxLength: 40 }), (events) => {
       const mesh = new ToyMesh(2, 1);
       mesh.startAll();

@@ -1,5 +1,5 @@
 /** The choice of idle paths, against peers whose hole punching works or fails. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import type { PeerKey } from "../base/host-id.ts";
 import type { ControlPeer } from "./control-peer.ts";
@@ -20,9 +20,9 @@ function choices(self: number, count: number, seconds: number, works: (peer: num
   });
 }
 
-it("each host keeps up to three paths, and they connect all hosts whose NATs permit it", () => {
+it("each host keeps up to three paths, and they connect all hosts whose NATs permit it", async () => {
   const closedHosts = fc.uniqueArray(fc.nat(40), { maxLength: 7 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 2, max: 40 }), closedHosts, (count, closed) => {
       const open = Array.from({ length: count }, (_, host) => host).filter((host) => !closed.includes(host));
       const keptBy = (host: number) => choices(host, count, 200, (peer) => open.includes(peer)).at(-1) ?? [];

@@ -1,5 +1,5 @@
 /** How seldom idle paths are asked, against toy NATs that forget after some silence. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { seededRandom } from "../base/random.ts";
 import { keepaliveSteps, NatKeepalive } from "./nat-keepalive.ts";
@@ -31,7 +31,7 @@ class Host {
 
   /** Second by second; returns how many intervals there were in which the NAT forgot an idle pair. */
   run(seconds: number): void {
-    for (const end = this.now + 1_000 * seconds; this.now < end; ) {
+    for (const end = this.now + 1_000 * seconds; this.now < end;) {
       this.now += 1_000;
       if (this.#result && this.now >= this.#result.at) {
         const { peer, silenceMs } = this.#result;
@@ -57,9 +57,9 @@ class Host {
 }
 
 describe("the interval of idle paths", () => {
-  it("is the longest step that the NAT outlasts, and never one that it does not", () => {
+  it("is the longest step that the NAT outlasts, and never one that it does not", async () => {
     const anyNat = fc.integer({ min: 1_000, max: 200_000 });
-    fc.assert(
+    await fc.assert(
       fc.property(anyNat, fc.integer(), (natMs, seed) => {
         const host = new Host(natMs, seed);
         const best = keepaliveSteps.findLast((step, at) => at === 0 || step + 1_000 < natMs);

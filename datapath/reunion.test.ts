@@ -1,5 +1,5 @@
 /** Two hosts that gossip does not connect find each other by probes, and no other host gains anything from these. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { assert, expect, it } from "vitest";
 import { fromHex, toHex } from "../base/bytes.ts";
 import { standInCrypto } from "../crypto/testing/stand-in.ts";
@@ -170,7 +170,7 @@ it("the mesh hears where a member is that has moved without a pause", () => {
   expect(reports()).toEqual([]);
 });
 
-it("a probe is read as it was written, and not at all after any change or in the other direction", () => {
+it("a probe is read as it was written, and not at all after any change or in the other direction", async () => {
   const { a, b } = parted();
   const [key, reverse] = [a, b].map(({ identity }) => probeKeyOf(standInCrypto, new Uint8Array(32), identity.key));
   const cookie = fc.uint8Array({ minLength: 8, maxLength: 8 });
@@ -181,7 +181,7 @@ it("a probe is read as it was written, and not at all after any change or in the
     echo: cookie,
     content: fc.uint8Array(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(probes, fc.nat(), fc.integer({ min: 1, max: 255 }), (probe, place, bits) => {
       const datagram = encodeProbe(standInCrypto, key!, probe);
       expect(decodeProbe(standInCrypto, key!, datagram)).toEqual(probe);

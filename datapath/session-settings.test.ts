@@ -1,5 +1,5 @@
 /** Settings survive encoding, and no invalid input does harm. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { decodeSettings, encodeSettings, type SessionSettings } from "./session-settings.ts";
 
@@ -13,8 +13,8 @@ const someSettings = fc.record<SessionSettings>({
   fastPath: optional(fc.oneof(fc.record(vxlan), fc.record({ ...vxlan, hostAddress: anAddress, tunnelAddresses }))),
 });
 
-test("settings are read as they were written, also beside a field of a later release", () => {
-  fc.assert(
+test("settings are read as they were written, also beside a field of a later release", async () => {
+  await fc.assert(
     fc.property(someSettings, (settings) => {
       const bytes = encodeSettings(settings);
       expect(decodeSettings(bytes)).toEqual(settings);
@@ -28,7 +28,7 @@ test.each([575, 65_536])("an MTU of %i, which the datapath process would refuse,
   expect(settings).toEqual({ overlayMtu: undefined, relays: false, fastPath: undefined });
 });
 
-test("no bytes make the decoder throw", () => {
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => void decodeSettings(bytes)));
+test("no bytes make the decoder throw", async () => {
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => void decodeSettings(bytes)));
   expect(decodeSettings(Uint8Array.of(0x1a, 5, 8))).toBeUndefined();
 });

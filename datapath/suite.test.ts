@@ -1,5 +1,5 @@
 /** Which suite two routers agree on, whatever their lists. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { agreedSuite, type Cipher, ciphers, type DataSuite, dataSuites, suitePreference } from "./suite.ts";
 
@@ -26,8 +26,8 @@ describe("two routers", () => {
     expect(agreedSuite(ours, theirs)).toBe(expected);
   });
 
-  it("agree on what both support, whichever end begins, and on the best when both say which that is", () => {
-    fc.assert(
+  it("agree on what both support, whichever end begins, and on the best when both say which that is", async () => {
+    await fc.assert(
       fc.property(lists, lists, (a, b) => {
         const agreed = agreedSuite(a, b);
         expect(agreedSuite(b, a)).toBe(agreed);
@@ -45,8 +45,8 @@ describe("two routers", () => {
     );
   });
 
-  it("agree on nothing that they do not take, whatever the other end lists", () => {
-    fc.assert(
+  it("agree on nothing that they do not take, whatever the other end lists", async () => {
+    await fc.assert(
       fc.property(lists, anyLists, (ours, theirs) => {
         const agreed = agreedSuite(ours, theirs);
         if (agreed !== undefined) expect(ours.includes(agreed) && theirs.includes(agreed)).toBe(true);

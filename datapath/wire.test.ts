@@ -1,5 +1,5 @@
 /** The sessions' messages: round trip, limits, and no bytes at which decoding throws. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { decode, encode, type SessionMessage, sessionMessageBytesMax } from "./wire.ts";
 
@@ -66,13 +66,13 @@ it("are refused with a part missing, too long or of the wrong length", () => {
   expect(decode(bytes(0, sessionMessageBytesMax + 1)).ok).toBe(false);
 });
 
-it("never throw on any bytes", () => {
+it("never throw on any bytes", async () => {
   const mutated = fc
     .tuple(fc.constantFrom(...messages.map(encode)), fc.nat(), fc.nat(255), fc.nat(200))
     .map(([message, at, value, length]) =>
       message.map((byte, i) => (i === at % message.length ? value : byte)).slice(0, length),
     );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 300 }), mutated), (input) => {
       decode(input);
     }),

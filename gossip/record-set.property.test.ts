@@ -1,5 +1,5 @@
 /** All hosts end with the same records, whatever the order, repetition, loss and restarts, and however many there were. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { failed, ok } from "../base/error.ts";
 import type { DurableState } from "../base/machine.ts";
@@ -108,8 +108,8 @@ const anEvent = fc.oneof(
   { weight: 1, arbitrary: fc.record({ host: fc.nat(2), restarts: fc.constant(true) }) },
 );
 
-test("hosts that exchange what they have end with the same records, also over their limits and after a restart", () => {
-  fc.assert(
+test("hosts that exchange what they have end with the same records, also over their limits and after a restart", async () => {
+  await fc.assert(
     fc.property(fc.array(anEvent, { maxLength: 40 }), (events) => {
       const hosts = [0, 1, 2].map((at) => new Host(at));
       for (const one of events) {

@@ -1,5 +1,5 @@
 /** All hosts end with the same values, and no member can write, block or corrupt the values of others. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { utf8Encode } from "../base/bytes.ts";
 import type { DurableState } from "../base/machine.ts";
@@ -135,7 +135,7 @@ test("a value that ends its reader is not stored, and one that is stored does no
   expect(host.shown()).toEqual({ [names[1]!]: "1", [names[0]!]: "2" });
 });
 
-test("no member can make a name unchangeable by a high version", () => {
+test("no member can make a name unchangeable by a high version", async () => {
   let unixMs = 1_800_000_000_000;
   const hosts = [0, 1].map((at) => new Host(at)) as [Host, Host];
   const aMomentLater = () => {
@@ -143,7 +143,7 @@ test("no member can make a name unchangeable by a high version", () => {
     for (const host of hosts) host.take({ kind: "unix-time", unixMs });
   };
   aMomentLater();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(2 ** 31), fc.integer({ min: -2, max: 2 }), (high, near) => {
       for (const version of [high, unixMs + 86_400_000 + near, 2 ** 48 - 2])
         for (const host of hosts)
@@ -227,9 +227,9 @@ const anOffer = fc.record({
 });
 const aBar = fc.record({ bar: fc.constantFrom(...authorsAndNames), isBarred: fc.boolean() });
 
-test("hosts with the same answers and the same records have the same values, in whatever order both came", () => {
+test("hosts with the same answers and the same records have the same values, in whatever order both came", async () => {
   const hostsLater = 3;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(anOffer, { maxLength: 12 }),
       fc.array(fc.array(fc.oneof(aBar, fc.nat(11)), { maxLength: 20 }), { minLength: 2, maxLength: 2 }),
@@ -502,7 +502,7 @@ describe("tombstones", () => {
     expect(successor.shown()).toEqual({});
   });
 
-  test("two admins' changes give the values of a plain map, in whatever order a third host gets them", () => {
+  test("two admins' changes give the values of a plain map, in whatever order a third host gets them", async () => {
     const change = fc.record({
       author: fc.constantFrom(0, 0, 0, 0, 1),
       // Some of these names have lost their slots, some lose them next, and the others are new.
@@ -510,7 +510,7 @@ describe("tombstones", () => {
       value: fc.option(fc.nat(9), { nil: undefined, freq: 2 }),
       arrival: fc.nat(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { minLength: 100, maxLength: 200 }), (changes) => {
         const [admins, late] = [[new Host(0), new Host(1)], new Host(2)] as const;
         const expected = new Map<string, string>();

@@ -147,7 +147,7 @@ export function* payloadsOf(records: Iterable<Envelope>): Generator<Uint8Array> 
 export function decodeRecords(payload: Uint8Array): readonly Uint8Array[] | undefined {
   const view = new DataView(payload.buffer, payload.byteOffset, payload.length);
   const records: Uint8Array[] = [];
-  for (let at = 0; at < payload.length; ) {
+  for (let at = 0; at < payload.length;) {
     if (at + 4 > payload.length) return undefined;
     const length = view.getUint32(at);
     const end = at + 4 + length;

@@ -1,5 +1,5 @@
 /** The table of users against the rule for each single address. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { cidrContains, networkOf } from "../base/address.ts";
 import type { PeerKey } from "../base/host-id.ts";
@@ -25,8 +25,8 @@ const usage: fc.Arbitrary<Usage> = fc.record({
   borrowed: fc.uniqueArray(address, { maxLength: 8 }),
 });
 
-it("an address is used by its owners and by its borrowers if an owner made it float, and by no other host", () => {
-  fc.assert(
+it("an address is used by its owners and by its borrowers if an owner made it float, and by no other host", async () => {
+  await fc.assert(
     fc.property(claims, fc.array(fc.tuple(host, usage)), (owned, records) => {
       const usages = new Map(records);
       const mesh = { cidr: { address: 0, prefixLength: 28 }, ipv6Prefix: new Uint8Array(12) };
@@ -62,7 +62,7 @@ it("hosts with many floating addresses displace no other host's", () => {
   expect(addressUsersOf(mesh, owned, usages).blocks[0]?.hosts).toEqual([owner, borrower]);
 });
 
-it("a confined host uses only addresses of its networks, whatever it owns", () => {
+it("a confined host uses only addresses of its networks, whatever it owns", async () => {
   const subnet = fc
     .integer({ min: 28, max: 32 })
     .chain((prefixLength) =>
@@ -72,7 +72,7 @@ it("a confined host uses only addresses of its networks, whatever it owns", () =
     );
   const everything = { name: "weave", subnet: { address: 0, prefixLength: 0 } };
   const subnets = fc.array(subnet, { maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(claims, subnets, subnets, fc.boolean(), (owned, granted, separate, hasDefault) => {
       const networks = hasDefault ? [everything, ...granted] : granted;
       const termsOf = (key: PeerKey) => ({ networks: key === "a" ? networks : undefined, ephemeralSeconds: undefined });

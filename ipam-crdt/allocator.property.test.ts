@@ -3,7 +3,7 @@
  * freed. Random allocations, claims, releases, look-ups, restarts and waits in a small range; every answer must be one
  * that the model allows: nothing held twice, repeats equal, refusals only when they are true, 60 s of quarantine kept.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { type Cidr, cidrSize, type Ipv4, parseCidr } from "../base/address.ts";
 import { standInCrypto } from "../crypto/testing/stand-in.ts";
@@ -165,8 +165,8 @@ function addressesIn(reply: IpamReply): Ipv4[] {
 }
 
 describe("a router's allocations", () => {
-  it("are what a plain table allows", { timeout: 60_000 }, () => {
-    fc.assert(
+  it("are what a plain table allows", { timeout: 60_000 }, async () => {
+    await fc.assert(
       fc.property(fc.array(act, { maxLength: 120, size: "max" }), (acts) => {
         const trial = new Trial();
         for (const step of acts) trial.play(step);

@@ -1,6 +1,6 @@
 /** Records that a member signs to stop routers or to take addresses. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { networkOf, parseAddressWithPrefix } from "../base/address.ts";
 import { concatBytes } from "../base/bytes.ts";
@@ -198,7 +198,7 @@ function dismissFounder(world: World): void {
   for (const node of world.nodes) world.step(node, { kind: "members-changed" });
 }
 
-test("a dismissed founder takes no address of another host, whatever it signs and whenever that arrives", () => {
+test("a dismissed founder takes no address of another host, whatever it signs and whenever that arrives", async () => {
   const forgery = fc.record({
     kind: fc.constantFrom("token", "transfer", "decision", "seal"),
     offset: fc.nat(255),
@@ -234,7 +234,7 @@ test("a dismissed founder takes no address of another host, whatever it signs an
     world.runFor(20_000);
     expect([owned(), world.agrees()]).toEqual([before, true]);
   });
-  fc.assert(property, { numRuns: 60 });
+  await fc.assert(property, { numRuns: 60 });
 });
 
 test("a token that the successor has not seen goes: its victim keeps its containers' addresses, and all hosts agree again", () => {

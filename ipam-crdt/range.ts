@@ -114,7 +114,7 @@ export function randomBlock(ranges: readonly Range[], size: number, random: Rand
 /** Splits a range into the fewest CIDR blocks (at most 62), in ascending order, for use in routes. */
 export function alignedBlocks({ start, end }: Range): readonly Cidr[] {
   const blocks: Cidr[] = [];
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     let prefixLength = 32;
     // Double the block while it stays aligned and within the range.
     while (prefixLength > 0 && at % 2 ** (33 - prefixLength) === 0 && at + 2 ** (33 - prefixLength) <= end)

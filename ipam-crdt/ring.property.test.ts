@@ -2,7 +2,7 @@
  * The ring as a replicated data type: records of several hosts, merged in any order, in parts and more than once, give
  * the same ring. Each address's owner is compared with a model that examines one address and all its records.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it, test } from "vitest";
 import { formatIpv4 } from "../base/address.ts";
 import { toHex } from "../base/bytes.ts";
@@ -116,8 +116,8 @@ test("a ring keeps only the 64 newest of many decisions that do not replace each
 });
 
 describe("the ring", () => {
-  it("is the same whatever the order, the repeats and the parts in which records come", () => {
-    fc.assert(
+  it("is the same whatever the order, the repeats and the parts in which records come", async () => {
+    await fc.assert(
       fc.property(fc.oneof(records, withoutTokens), fc.nat(), (given, seed) => {
         const mixed = shuffled(seededRandom(seed), [...given, ...given.slice(0, 3)]);
         const halves = [mixed.slice(0, mixed.length >> 1), mixed.slice(mixed.length >> 1)];
@@ -130,8 +130,8 @@ describe("the ring", () => {
     );
   });
 
-  it("gives an address to the owners whom its newest tokens name, else to the founder", () => {
-    fc.assert(
+  it("gives an address to the owners whom its newest tokens name, else to the founder", async () => {
+    await fc.assert(
       fc.property(records, (given) => {
         const { ownership, addressOwners } = ringOf(given);
         for (let address = range.address; address < range.address + 16; address++) {
@@ -157,8 +157,8 @@ describe("the ring", () => {
   });
 });
 
-test("a ring has at least a version of a record exactly if merging that record would be no news", () => {
-  fc.assert(
+test("a ring has at least a version of a record exactly if merging that record would be no news", async () => {
+  await fc.assert(
     fc.property(records, record, (given, [asked]) => {
       // Whether a decision is covered depends on its content, which the barrier's question lacks.
       fc.pre(asked !== undefined && asked.value.kind !== "decision");

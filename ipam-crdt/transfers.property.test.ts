@@ -5,7 +5,7 @@
  * `WEAVE_TEST_CASES` and pass `--testTimeout 0`.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { networkOf } from "../base/address.ts";
 import { toHex } from "../base/bytes.ts";
@@ -262,8 +262,8 @@ function check(steps: readonly Step[]): Mesh {
   return mesh;
 }
 
-it("honest hosts keep what they own, own nothing twice and agree, whatever a member signs", () => {
-  fc.assert(
+it("honest hosts keep what they own, own nothing twice and agree, whatever a member signs", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40, size: "max" }), (steps) => {
       check(steps);
     }),
@@ -282,10 +282,10 @@ function givenIn(mesh: Mesh, one: Step): readonly number[] {
   );
 }
 
-it("an address stays with its honest owner from the moment that the only active admin has a token for it", () => {
+it("an address stays with its honest owner from the moment that the only active admin has a token for it", async () => {
   // The second admin signs no token: it neither confirms nor gives.
   const ofOneAdmin = step.filter((one) => !((one.kind === "confirm" || one.kind === "give") && one.from === 1));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(ofOneAdmin, { maxLength: 40, size: "max" }), (steps) => {
       const mesh = new Mesh();
       const confirmed = new Map<number, string>();

@@ -1,5 +1,5 @@
 /** A member sends transfers that were not requested, while no admin runs, and takes them back later. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Cidr, networkOf } from "../base/address.ts";
 import { standInCrypto as crypto } from "../crypto/testing/stand-in.ts";
@@ -34,7 +34,7 @@ function mesh() {
   return { world, status, transfer };
 }
 
-test("containers keep their addresses while their host has free confirmed ones, whatever transfers a member takes back", () => {
+test("containers keep their addresses while their host has free confirmed ones, whatever transfers a member takes back", async () => {
   const prefix = fc.tuple(fc.nat(255), fc.integer({ min: 24, max: 32 })).map(([offset, prefixLength]) => ({
     address: networkOf({ address: small.address + offset, prefixLength }),
     prefixLength,
@@ -44,7 +44,7 @@ test("containers keep their addresses while their host has free confirmed ones, 
     to: fc.constantFrom(honest, honest, hostile),
     steps: fc.integer({ min: 1, max: 4 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(transfer, { maxLength: 3 }), { maxLength: 16 }), (rounds) => {
       const { world, status, transfer } = mesh();
       for (const [round, transfers] of rounds.entries()) {

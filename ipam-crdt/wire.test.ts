@@ -2,7 +2,7 @@
  * Messages and records of address management, there and back, and strange bytes, which are refused or understood and never
  * throw. The bytes of some examples are in docs/design/protocol-vectors.json.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { toHex } from "../base/bytes.ts";
 import { ipam } from "../base/generated/ipam-crdt.js";
@@ -144,8 +144,8 @@ describe("strange bytes", () => {
   const messageBytes = messages.map((message) => encodeIpamMessage(genesis.meshId, message));
   const good = [...deltas, ...messageBytes, ...contents.map(encodeContent), genesis.bytes];
 
-  it("are refused or understood by every decoder, and what is understood comes back the same", () => {
-    fc.assert(
+  it("are refused or understood by every decoder, and what is understood comes back the same", async () => {
+    await fc.assert(
       fc.property(strange(good), (bytes) => {
         const message = decodeIpamMessage(bytes);
         if (message.ok && message.value.message.kind !== "unknown") {
@@ -164,10 +164,10 @@ describe("strange bytes", () => {
     );
   });
 
-  it("do no harm to a whole router, with a ring or without", () => {
+  it("do no harm to a whole router, with a ring or without", async () => {
     const source = key(0x22);
     const input = fc.record({ kind: fc.constantFrom("ring" as const, "unicast" as const), payload: strange(good) });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.boolean(), fc.array(input, { maxLength: 12 }), (hasRing, inputs) => {
         const ipam = new Ipam(
           {

@@ -82,7 +82,7 @@ export async function listAll<T extends KubeObject, Kept>(
 ): Promise<KubeList<Kept>> {
   const items: Kept[] = [];
   let pageSize = pageSizeMax;
-  for (let next: string | undefined; ; ) {
+  for (let next: string | undefined; ;) {
     const path = pathOf(collection, { limit: `${pageSize}`, ...(next !== undefined && { continue: next }) });
     let page: KubeList<T>;
     try {

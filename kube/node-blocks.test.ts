@@ -1,5 +1,5 @@
 /** A node is one and the same for policies, by whichever of its addresses a block names it. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { PeerObject, PolicyObject } from "../api/policy-types.ts";
 import { ClusterState } from "./cluster-state.ts";
@@ -28,9 +28,9 @@ const partOf = (text: string): Part => {
 };
 
 describe("a block", () => {
-  it("matches a node's address on the mesh exactly when it matches the node, and all else as before", () => {
+  it("matches a node's address on the mesh exactly when it matches the node, and all else as before", async () => {
     const someNodes = fc.uniqueArray(fc.integer({ min: 0, max: 15 }), { minLength: 4, maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(somePart, fc.array(somePart, { maxLength: 2 }), someNodes, (cidr, except, [a, b, c, d]) => {
         const nodes = [
           [a, b],

@@ -29,7 +29,7 @@ interface Surroundings extends RetryTiming {
 /** Runs until `signal` aborts. Logs each distinct error once, and the recovery. */
 export async function repeat(part: Part, { sleep, random, say }: Surroundings, signal: AbortSignal): Promise<void> {
   let said = "";
-  for (let failures = 0; !signal.aborted; ) {
+  for (let failures = 0; !signal.aborted;) {
     try {
       await part.reconcile();
       if (said !== "") say("info", "works-again", { part: part.name });

@@ -21,7 +21,7 @@ describe("the nodes that a router dials", () => {
     const nodes = many(200);
     const living = nodes.slice(20).map(({ name }) => name);
     const reached = new Set(living.slice(0, 1));
-    for (let grew = -1; grew !== reached.size; ) {
+    for (let grew = -1; grew !== reached.size;) {
       grew = reached.size;
       for (const name of living)
         for (const { name: other } of dialledBy(name, nodes))

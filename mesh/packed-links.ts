@@ -69,7 +69,7 @@ export function packLinks(links: readonly PeerLink[]): Uint8Array {
 export function checkLinks(packed: Uint8Array): Result<Uint8Array> {
   let count = 0;
   let previous = -1;
-  for (let at = 0; at < packed.length; ) {
+  for (let at = 0; at < packed.length;) {
     const length = linkLength(packed, at);
     if (length === undefined || at + length > packed.length) return failed("link-form");
     if (previous >= 0 && compareLinkIds(packed, previous, packed, at) >= 0) return failed("link-order");
@@ -83,7 +83,7 @@ export function checkLinks(packed: Uint8Array): Result<Uint8Array> {
 
 /** Calls `take` with the offsets of each link. `packed` must have been validated. */
 export function forEachLink(packed: Uint8Array, take: (at: number, end: number) => void): void {
-  for (let at = 0; at < packed.length; ) {
+  for (let at = 0; at < packed.length;) {
     const end = linkEnd(packed, at);
     take(at, end);
     at = end;

@@ -1,7 +1,7 @@
 /** Packed links and patches: they survive encoding, and whatever patches a router receives, it holds only signed records. */
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { peerKeyOf } from "../base/host-id.ts";
 import { seededRandom } from "../base/random.ts";
@@ -43,8 +43,8 @@ const someLinks = fc
   );
 
 describe("packed links", () => {
-  it("read as they were written, whatever the address", () => {
-    fc.assert(
+  it("read as they were written, whatever the address", async () => {
+    await fc.assert(
       fc.property(someLinks, (links) => {
         const record = recordOf(0, [], { links });
         const keys = new Map(identities.map(({ key }) => [key.slice(0, 16), key]));
@@ -57,12 +57,12 @@ describe("packed links", () => {
     );
   });
 
-  it("are refused when they are out of order, cut, or nonsense, and never throw", () => {
+  it("are refused when they are out of order, cut, or nonsense, and never throw", async () => {
     const packed = packLinks([1, 2, 3].map((to) => ({ peer: keyOf(to), remote: "10.0.0.1:1", outbound: true })));
     expect(checkLinks(packed.subarray(0, packed.length - 1))).toEqual({ ok: false, error: "link-form" });
     const swapped = new Uint8Array([...packed.subarray(15), ...packed.subarray(0, 15)]);
     expect(checkLinks(swapped)).toEqual({ ok: false, error: "link-order" });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         const links = checkLinks(bytes);
         if (links.ok) forEachLink(bytes, (at) => expect(typeof remoteAt(bytes, at)).toBe("string"));
@@ -115,8 +115,8 @@ function knowing(records: readonly PeerRecord[]): Topology {
 }
 
 describe("a patch", () => {
-  it("is much shorter than the record, and makes exactly the owner's record of any of the four before it", () => {
-    fc.assert(
+  it("is much shorter than the record, and makes exactly the owner's record of any of the four before it", async () => {
+    await fc.assert(
       fc.property(someSteps, fc.nat(3), (steps, back) => {
         const published = publications(steps);
         for (const [at, { record, patch }] of published.entries()) {
@@ -131,9 +131,9 @@ describe("a patch", () => {
     );
   });
 
-  it("that comes late, twice, out of order or not at all leaves a record that its owner signed, and the newest that was heard", () => {
-    fc.assert(
-      fc.property(someSteps, fc.infiniteStream(fc.nat()), (steps, stream) => {
+  it("that comes late, twice, out of order or not at all leaves a record that its owner signed, and the newest that was heard", async () => {
+    await fc.assert(
+      fc.property(someSteps, fc.iterator(fc.nat(), { minLength: Infinity }), (steps, stream) => {
         const published = publications(steps);
         const said = new Set(published.map(({ record }) => record.bytes.join()));
         const topology = knowing([]);
@@ -191,9 +191,9 @@ describe("a link to a peer without a record yet", () => {
     expect(each).toBeLessThan(2 * (records[0] as Uint8Array).length);
   });
 
-  it("counts wherever both list each other, whatever came first, and is counted as unresolved else", () => {
+  it("counts wherever both list each other, whatever came first, and is counted as unresolved else", async () => {
     const someLinked = fc.array(fc.tuple(fc.nat(4), fc.uniqueArray(fc.nat(4), { maxLength: 5 })), { maxLength: 14 });
-    fc.assert(
+    await fc.assert(
       fc.property(someLinked, (told) => {
         const topology = knowing([]);
         told.forEach(([peer, links], at) => {

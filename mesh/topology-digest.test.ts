@@ -1,5 +1,5 @@
 /** Refining a digest: two states become one within the rounds that gossip allows, and one change among many costs little. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { toHex } from "../base/bytes.ts";
 import { seededRandom } from "../base/random.ts";
@@ -61,8 +61,8 @@ const recordsOf = (state: readonly (readonly [number, number])[]) =>
   state.map(([peer, version]) => recordOf(peer, version));
 
 describe("an exchange", () => {
-  it("makes two states equal, whichever side asks, in the rounds that there are", () => {
-    fc.assert(
+  it("makes two states equal, whichever side asks, in the rounds that there are", async () => {
+    await fc.assert(
       fc.property(someState, someState, (left, right) => {
         const a = topologyOf(recordsOf(left));
         const b = topologyOf(recordsOf(right));

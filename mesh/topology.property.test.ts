@@ -1,5 +1,5 @@
 /** The laws of the join, of digest and difference, and collection. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { toHex } from "../base/bytes.ts";
 import { standInCrypto } from "../crypto/testing/stand-in.ts";
@@ -36,16 +36,20 @@ function stateOf(topology: Topology): string {
 }
 
 describe("merge", () => {
-  it("is commutative, associative and idempotent: order and repetition do not matter", () => {
-    fc.assert(
-      fc.property(fc.array(someRecord, { maxLength: 12 }), fc.infiniteStream(fc.nat()), (records, stream) => {
-        const repeated = [...records, ...records.filter(() => (stream.next().value as number) % 2 === 0)];
-        const shuffled = repeated
-          .map((record) => ({ record, at: stream.next().value as number }))
-          .sort((a, b) => a.at - b.at)
-          .map(({ record }) => record);
-        expect(stateOf(topologyOf(shuffled))).toBe(stateOf(topologyOf(records)));
-      }),
+  it("is commutative, associative and idempotent: order and repetition do not matter", async () => {
+    await fc.assert(
+      fc.property(
+        fc.array(someRecord, { maxLength: 12 }),
+        fc.iterator(fc.nat(), { minLength: Infinity }),
+        (records, stream) => {
+          const repeated = [...records, ...records.filter(() => (stream.next().value as number) % 2 === 0)];
+          const shuffled = repeated
+            .map((record) => ({ record, at: stream.next().value as number }))
+            .sort((a, b) => a.at - b.at)
+            .map(({ record }) => record);
+          expect(stateOf(topologyOf(shuffled))).toBe(stateOf(topologyOf(records)));
+        },
+      ),
     );
   });
 
@@ -59,8 +63,8 @@ describe("merge", () => {
       expect(topologyOf(order).records.get(keyOf(0))?.incarnation).toBe(2);
   });
 
-  it("takes no record that its peer did not sign", () => {
-    fc.assert(
+  it("takes no record that its peer did not sign", async () => {
+    await fc.assert(
       fc.property(someRecord, fc.nat(), fc.integer({ min: 1, max: 255 }), (record, at, change) => {
         const altered = record.bytes.slice();
         altered[at % altered.length] = (altered[at % altered.length] as number) ^ change;
@@ -71,8 +75,8 @@ describe("merge", () => {
     );
   });
 
-  it("never throws on random bytes", () => {
-    fc.assert(
+  it("never throws on random bytes", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
         expect(topologyOf([]).merge(bytes).kind).toBe("refused");
       }),
@@ -101,8 +105,8 @@ describe("merge", () => {
 });
 
 describe("digest", () => {
-  it("is equal exactly when the states are", () => {
-    fc.assert(
+  it("is equal exactly when the states are", async () => {
+    await fc.assert(
       fc.property(fc.array(someRecord, { maxLength: 8 }), fc.array(someRecord, { maxLength: 8 }), (left, right) => {
         const [a, b] = [topologyOf(left), topologyOf(right)];
         expect(toHex(a.digest()) === toHex(b.digest())).toBe(stateOf(a) === stateOf(b));

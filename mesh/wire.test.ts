@@ -1,5 +1,5 @@
 /** Round trips and fuzz of the control wire and its framing. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { utf8Encode } from "../base/bytes.ts";
 import { isPrintable, printable } from "../base/printable.ts";
@@ -77,8 +77,8 @@ describe("the control wire", () => {
     expect(decodeControl(new Uint8Array())).toEqual({ ok: true, value: { kind: "unknown" } });
   });
 
-  it("never throws on random bytes, and keeps to its limits", () => {
-    fc.assert(
+  it("never throws on random bytes, and keeps to its limits", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 400 }), (bytes) => {
         for (const decode of [decodeControl, decodeTopologyDelta, decodeTargetList])
           expect(typeof decode(bytes).ok).toBe("boolean");
@@ -87,8 +87,8 @@ describe("the control wire", () => {
     );
   });
 
-  it("never throws on a message with one byte altered or missing", () => {
-    fc.assert(
+  it("never throws on a message with one byte altered or missing", async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...controls), fc.nat(), fc.nat(255), (control, at, byte) => {
         const bytes = encodeControl(control);
         bytes[at % bytes.length] = byte;
@@ -120,8 +120,8 @@ describe("the control wire", () => {
     expect(sent({ ...hello, bootNonce: new Uint8Array(7) }).ok).toBe(false);
   });
 
-  it("cuts our own text to what it would accept", () => {
-    fc.assert(
+  it("cuts our own text to what it would accept", async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: "binary", maxLength: 100 }), fc.integer({ min: 4, max: 80 }), (text, bytesMax) => {
         const shown = printable(text, bytesMax);
         expect(isPrintable(shown, bytesMax)).toBe(true);
@@ -132,9 +132,9 @@ describe("the control wire", () => {
 });
 
 describe("framing", () => {
-  it("gives back the frames however the stream is cut", () => {
+  it("gives back the frames however the stream is cut", async () => {
     const someFrames = fc.array(fc.uint8Array({ minLength: 1, maxLength: 50 }), { maxLength: 10 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         someFrames,
         fc.array(fc.integer({ min: 1, max: 30 }), { minLength: 1, maxLength: 5 }),

@@ -147,7 +147,10 @@ export function apiHandlers(parts: HandlersParts): Partial<Handlers> {
         throw apiError("API_REQUEST_INVALID", text, { field: "targets" });
       }
       await Promise.all(targets.map(assertDiallable));
-      return changing(dialled, async () => void (await drive.request({ kind: "connect", targets, replace })));
+      return changing(dialled, async () => {
+        await drive.request({ kind: "connect", targets, replace });
+        return undefined;
+      });
     },
     "POST /v1/forget": async ({ targets }) => {
       const wasShared = parts.addresses.forget(targets);

@@ -1,5 +1,5 @@
 /** A rule with domainNames means the same as one with the addresses that its subject has got, for verdicts and in the kernel. Needs root. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { ClusterPolicyObject } from "../api/policy-types.ts";
 import { matchesDomain } from "../base/domain-pattern.ts";
@@ -105,7 +105,7 @@ test("for random rules and responses", async () => {
     new PolicyEnforcement(policyTables.mesh, bench.host.path),
   ];
   const responses = fc.array(fc.record({ a: got, b: got }), { minLength: 2, maxLength: 2 });
-  const property = fc.asyncProperty(someRules, someRules, responses, async (admin, baseline, steps) => {
+  const property = fc.property(someRules, someRules, responses, async (admin, baseline, steps) => {
     expect(setRules(objects, admin, baseline)).toEqual([]);
     for (const step of steps) {
       const names = ["a", "b"] as const;

@@ -1,6 +1,6 @@
 /** Terminal output is safe, whatever text other hosts, containers and files hold. */
 import { readdirSync, readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { formatLogLine } from "../api/log-line.ts";
 import { WeaveError } from "../base/error.ts";
@@ -37,8 +37,8 @@ function written(work: () => void): string {
 const rowsText = (rows: readonly { readonly name: string; readonly labels: Readonly<Record<string, string>> }[]) =>
   rows.map(({ name, labels }) => `${name} ${Object.entries(labels).join(" ")}`).join("\n");
 
-test("a terminal obeys nothing that others wrote, and they add no line", () => {
-  fc.assert(
+test("a terminal obeys nothing that others wrote, and they add no line", async () => {
+  await fc.assert(
     fc.property(value, (rows) => {
       const text = written(() => print({ json: false }, rows, rowsText));
       expect(text).not.toMatch(obeyed);
@@ -47,8 +47,8 @@ test("a terminal obeys nothing that others wrote, and they add no line", () => {
   );
 });
 
-test("JSON says the same as before", () => {
-  fc.assert(
+test("JSON says the same as before", async () => {
+  await fc.assert(
     fc.property(value, (rows) => {
       for (const show of [
         () => print({ json: true }, rows, rowsText),
@@ -62,8 +62,8 @@ test("JSON says the same as before", () => {
   );
 });
 
-test("nor do errors, warnings and lines of a log hold anything that it obeys", () => {
-  fc.assert(
+test("nor do errors, warnings and lines of a log hold anything that it obeys", async () => {
+  await fc.assert(
     fc.property(hostile, fc.boolean(), (text, json) => {
       const shown = written(() => {
         reportError(new WeaveError("PEER_UNKNOWN", `no peer ${text}`, { peer: text }), json);

@@ -21,7 +21,7 @@ jobs:
         stage: [static, tests, slow --shard 1/2, slow --shard 2/2]
     container:
       # Debian 12 with git and npm.
-      image: node:24-bookworm
+      image: node:26-bookworm
       # The tests make network namespaces and run container runtimes, whose overlays in /tmp cannot lie on the container's overlay.
       options: --privileged --init --volume /tmp
     env:
@@ -49,7 +49,7 @@ jobs:
     timeout-minutes: 90
     container:
       # Debian 12 with git and npm.
-      image: node:24-bookworm
+      image: node:26-bookworm
       # The tests make network namespaces and run container runtimes, whose overlays in /tmp cannot lie on the container's overlay.
       options: --privileged --init --volume /tmp
     env:

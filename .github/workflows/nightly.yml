@@ -32,7 +32,7 @@ jobs:
           - ./test/fresh-machine --compilers
     container:
       # Debian 12 with git and npm.
-      image: node:24-bookworm
+      image: node:26-bookworm
       # The tests make network namespaces and run container runtimes, whose overlays in /tmp cannot lie on the container's overlay.
       options: --privileged --init --volume /tmp
     env:
@@ -75,7 +75,7 @@ jobs:
     if: github.event_name != 'push'
     runs-on: ubuntu-24.04
     timeout-minutes: 60
-    container: node:24-bookworm
+    container: node:26-bookworm
     env:
       # The runner's user owns the clone, and the steps run as root.
       GIT_CONFIG_PARAMETERS: "'safe.directory=*'"

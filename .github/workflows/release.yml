@@ -33,7 +33,7 @@ jobs:
     timeout-minutes: 60
     container:
       # Debian 12 with git and npm.
-      image: node:24-bookworm@sha256:8530f76a96d88820d288761f022e318970dda93d01536919fbc16076b7983e63
+      image: node:26-bookworm@sha256:b7087bc4d973034b30854b378ba107f9fab622b47514cb7e2592e41b8bab8d49
       # Making the image's file system needs mounts.
       options: --privileged --init
     outputs:
@@ -89,7 +89,7 @@ jobs:
     permissions:
       contents: read
       id-token: write
-    container: node:24-bookworm@sha256:8530f76a96d88820d288761f022e318970dda93d01536919fbc16076b7983e63
+    container: node:26-bookworm@sha256:b7087bc4d973034b30854b378ba107f9fab622b47514cb7e2592e41b8bab8d49
     outputs:
       artifact: ${{ steps.upload.outputs.artifact-id }}
     steps:
@@ -119,7 +119,7 @@ jobs:
       contents: write
       packages: write
       id-token: write
-    container: node:24-bookworm@sha256:8530f76a96d88820d288761f022e318970dda93d01536919fbc16076b7983e63
+    container: node:26-bookworm@sha256:b7087bc4d973034b30854b378ba107f9fab622b47514cb7e2592e41b8bab8d49
     steps:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:

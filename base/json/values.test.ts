@@ -1,6 +1,6 @@
 /** `isSameJson` against the comparison of parsed copies, and the nesting limit of `parseJson`. */
 import { isDeepStrictEqual } from "node:util";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { isSameJson, parseJson } from "./values.ts";
 
@@ -16,8 +16,8 @@ const { value } = fc.letrec((tie) => ({
 }));
 const copyOf = (given: unknown): unknown => JSON.parse(JSON.stringify(given));
 
-test("two values are the same exactly if their parsed copies are", () => {
-  fc.assert(
+test("two values are the same exactly if their parsed copies are", async () => {
+  await fc.assert(
     fc.property(value, value, (a, b) => {
       expect(isSameJson(a, copyOf(a)) && isSameJson(copyOf(a), a)).toBe(true);
       expect(isSameJson(a, b)).toBe(isDeepStrictEqual(copyOf(a), copyOf(b)));

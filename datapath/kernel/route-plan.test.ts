@@ -1,5 +1,5 @@
 /** Routes as a function of the ring: one way for each address, and blocks that are withdrawn. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { cidrContains, type Ipv4, parseCidr, parseIpv4 } from "../../base/address.ts";
 import type { HostId, PeerKey } from "../../base/host-id.ts";
@@ -59,8 +59,8 @@ function targetsOf(plan: RoutePlan): readonly (RouteTarget | undefined)[] {
 
 const addresses = Array.from({ length: 256 }, (_, index) => range.address + index);
 
-test("each address has the way to its owner, by the segment where that works and else by the sleeve", () => {
-  fc.assert(
+test("each address has the way to its owner, by the segment where that works and else by the sleeve", async () => {
+  await fc.assert(
     fc.property(owners, fc.subarray([...hosts]), (stretches, live) => {
       const owned = ownedBy(stretches);
       const direct = new Map(live.map((host) => [idOf(host as PeerKey), hop(host)]));

@@ -21,7 +21,7 @@ release_of() {
   case $1 in
     GLIBC_[0-9]*) echo "glibc ${1#*_}" ;;
     GLIBC_*) getconf GNU_LIBC_VERSION ;;
-    GLIBCXX_3.4 | GLIBCXX_3.4.? | GLIBCXX_3.4.[12]? | CXXABI_1.3 | CXXABI_1.3.? | CXXABI_1.3.1[0-3] | GCC_?.*) echo "gcc $oldest_gcc" ;;
+    GLIBCXX_3.4 | GLIBCXX_3.4.? | GLIBCXX_3.4.[12]? | CXXABI_1.3 | CXXABI_1.3.? | CXXABI_1.3.1[0-3] | GCC_?.* | LIBATOMIC_1.[0-2]) echo "gcc $oldest_gcc" ;;
     GLIBCXX_3.4.30) echo gcc 12 ;;
     *) echo "gcc $(/usr/bin/g++ -dumpversion | cut -d. -f1)" ;;
   esac
@@ -32,7 +32,7 @@ check_file() {
   headers=$(LC_ALL=C readelf --wide --dynamic --version-info "$file")
   for library in $(echo "$headers" | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p'); do
     case $library in
-      ld-linux-* | libc.so.6 | libm.so.6 | libdl.so.2 | libpthread.so.0 | libstdc++.so.6 | libgcc_s.so.1) ;;
+      ld-linux-* | libatomic.so.1 | libc.so.6 | libm.so.6 | libdl.so.2 | libpthread.so.0 | libstdc++.so.6 | libgcc_s.so.1) ;;
       *) refuse "$library, which the packages do not depend on. Link it statically" ;;
     esac
   done

@@ -17,7 +17,7 @@ Summary: Container network without a central server
 License: Apache-2.0
 AutoReqProv: no
 Requires: glibc >= %{glibc}, libstdc++ >= %{gcc}
-Requires: gzip, iproute, iputils, procps-ng, tar, util-linux
+Requires: gzip, iproute, iputils, libatomic, procps-ng, tar, util-linux
 Suggests: nftables, tcpdump
 
 %description

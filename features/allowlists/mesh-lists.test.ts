@@ -1,5 +1,5 @@
 /** The rules of the mesh-wide allowlists, on the real store of signed values. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { apiError } from "../../api/error.ts";
 import { featureLevel } from "../../api/feature-level.ts";
@@ -213,7 +213,7 @@ test("in any order of edits and deliveries, a host allows only what all of its l
   const entries = fc.subarray(["a.example", "b.example", "c.example"]);
   const step = fc.oneof(fc.record({ admin, entries }), fc.record({ host: fc.nat(3), edit: fc.nat() }));
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 4, maxLength: 30, size: "max" }), async (steps) => {
+    fc.property(fc.array(step, { minLength: 4, maxLength: 30, size: "max" }), async (steps) => {
       const hosts = newMesh();
       /** `past` has the edits that the author had received, and their own past. */
       const edits: { entries: string[]; payload: Uint8Array; past: ReadonlySet<number> }[] = [];

@@ -1,5 +1,5 @@
 /** The label weave.egress as users write it, and as they mistype it. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { allowCommand, coversEntry, formatEntry, parseAllowlist } from "./allowlist.ts";
 import { settingsOf } from "./settings.ts";
@@ -52,9 +52,9 @@ test("an empty label permits nothing, which differs from no label; too many entr
   expect(() => parseAllowlist(Array.from({ length: 257 }, () => "db"))).toThrow("more than 256 entries");
 });
 
-test("any text is one entry that outlasts the store, or an error of the label", () => {
+test("any text is one entry that outlasts the store, or an error of the label", async () => {
   const unit = fc.constantFrom(..."a1.:*[]/-".split(""), "::", "10.0.0.0", "/8");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit, maxLength: 8 }), (text) => {
       let entries: ReturnType<typeof parseAllowlist>;
       try {

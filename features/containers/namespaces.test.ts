@@ -28,14 +28,18 @@ async function container(hasShortcut: boolean) {
   } as unknown as ContainerKernel;
   let queue = Promise.resolve();
   const namespaces: Namespaces = new Namespaces(rows, kernel, (port) => {
-    queue = queue.then(async () => void (await namespaces.reconcile(port)));
+    queue = queue.then(async () => {
+      await namespaces.reconcile(port);
+    });
     return queue;
   });
   const plansChanged = namespaces.declare<string>({
     name: "a plan",
     plan: () => state.plan,
     states: () => [{}],
-    finish: async (plan) => void (await write(plan ?? "")),
+    finish: async (plan) => {
+      await write(plan ?? "");
+    },
     ...(hasShortcut && { update: (_before, plan) => write(plan) }),
   });
   const change = (plan: string) => {

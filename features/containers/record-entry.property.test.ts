@@ -1,6 +1,6 @@
 /** Arbitrary pages from other hosts, and arbitrary names of containers. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { nameFor, normalizeDnsName } from "./dns-name.ts";
 import { addressesMax, type RecordEntry, recordPages, servicesMax } from "./record-entry.ts";
@@ -17,7 +17,7 @@ const good: RecordEntry = {
   labelled: { namespace: "shop", labels: { app: "web", constructor: "a", prototype: "b" } },
 };
 
-test("whatever a page has, reading it gives entries with known fields, and never throws", () => {
+test("whatever a page has, reading it gives entries with known fields, and never throws", async () => {
   const hostile = fc
     .dictionary(fc.constantFrom(...Object.keys(good), "host", "hostName", "__proto__"), fc.jsonValue())
     .chain((fields) => fc.constantFrom(fields, { ...good, ...fields }));
@@ -26,7 +26,7 @@ test("whatever a page has, reading it gives entries with known fields, and never
     fc.jsonValue().map(bytesOf),
     fc.array(hostile).map((listed) => bytesOf([...listed, good])),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(aPage, (page) => {
       const read = readPage(page);
       for (const one of read) expect(Object.keys(good)).toEqual(expect.arrayContaining(Object.keys(one)));
@@ -60,7 +60,7 @@ test("names are as DNS has them", () => {
   expect(wrong.map(normalizeDnsName)).toEqual(wrong.map(() => undefined));
 });
 
-test("a container has a valid name however it is called, and no two have the same one by that", () => {
+test("a container has a valid name however it is called, and no two have the same one by that", async () => {
   expect(["web", "Web", "my_app.v1.2", "web.weave.internal"].map((name) => nameFor(name, "weave.internal"))).toEqual([
     "web.weave.internal",
     "web.weave.internal",
@@ -82,7 +82,7 @@ test("a container has a valid name however it is called, and no two have the sam
   const names = wrong.map((name) => nameFor(name, "weave.internal"));
   expect(new Set(names).size).toBe(wrong.length);
   expect(names.map(normalizeDnsName)).toEqual(names);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ maxLength: 300 }), (name) => {
       const given = nameFor(name, "weave.internal");
       expect(normalizeDnsName(given)).toBe(given);

@@ -1,5 +1,5 @@
 /** The labels of a container as its settings, without those of its image. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
 import { withoutInherited } from "../../host/runtimes/container-labels.ts";
@@ -9,8 +9,8 @@ const compose = { "com.docker.compose.project": "my_shop", "com.docker.compose.s
 const created = { "com.docker.compose.container-number": "1", "com.docker.compose.config-hash": "0".repeat(64) };
 const texts = fc.dictionary(fc.string(), fc.string());
 
-test("whatever labels an image has, they grant nothing and select nothing", () => {
-  fc.assert(
+test("whatever labels an image has, they grant nothing and select nothing", async () => {
+  await fc.assert(
     fc.property(texts, (more) => {
       const image = { ...more, ...compose, ...created };
       expect(settingsOf(withoutInherited(image, image))).toEqual({ labels: {} });
@@ -23,8 +23,8 @@ test("Compose's project and service count, also if Compose built the image", () 
   expect(settings).toEqual({ namespace: "my-shop", labels: { ...compose, app: "db" } });
 });
 
-test("any project and any labels give settings that policies can hold", () => {
-  fc.assert(
+test("any project and any labels give settings that policies can hold", async () => {
+  await fc.assert(
     fc.property(texts, fc.string({ maxLength: 100, size: "max" }), (labels, project) => {
       const settings = settingsOf({ ...labels, "com.docker.compose.project": project });
       expect(isNamespace(settings.namespace ?? "default")).toBe(true);

@@ -23,7 +23,7 @@ test.each([
 ])("the facts that %s gets", async (_requester, member, expected) => {
   const sent = Promise.withResolvers<FeatureInput>();
   const watchers: ((output: FeatureOutput) => void)[] = [];
-  void new Decisions({
+  new Decisions({
     ...new TestMesh().launch(home),
     kernel: { protections: { missing: () => [] } },
     members: () => ({ hosts: [{ peer: office, ...member }] }),

@@ -1,5 +1,5 @@
 /** A page of labels is read as it was written, and no input yields a container with some of its labels missing. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { labelPageBytesMax } from "../../gossip/survey/wire.ts";
@@ -20,15 +20,15 @@ const aContainer = fc.record<SharedDetails>({
 const someContainers = fc.uniqueArray(aContainer, { selector: ({ id }) => id, minLength: 1, maxLength: 5 });
 const pageOf = (value: unknown) => utf8Encode(JSON.stringify(value));
 
-test("containers are read as they were written, whatever their labels are", () => {
-  fc.assert(
+test("containers are read as they were written, whatever their labels are", async () => {
+  await fc.assert(
     fc.property(someContainers, (containers) => {
       expect(JSON.stringify(readPage(writePage(containers)))).toBe(JSON.stringify(containers));
     }),
   );
 });
 
-test("a wrong field costs its container and no other, and an unknown field is dropped", () => {
+test("a wrong field costs its container and no other, and an unknown field is dropped", async () => {
   const wrong = [
     { labels: { rule: 1 } },
     { labels: ["rule"] },
@@ -39,7 +39,7 @@ test("a wrong field costs its container and no other, and an unknown field is dr
     { startedAt: 1e16 },
     { image: undefined },
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(someContainers, fc.constantFrom(...wrong), ([first, ...others], change) => {
       const page = pageOf([{ ...first, ...change }, ...others.map((details) => ({ ...details, env: ["A=b"] }))]);
       expect(JSON.stringify(readPage(page))).toBe(JSON.stringify(others));
@@ -47,17 +47,17 @@ test("a wrong field costs its container and no other, and an unknown field is dr
   );
 });
 
-test("arbitrary input yields no container", () => {
-  fc.assert(
+test("arbitrary input yields no container", async () => {
+  await fc.assert(
     fc.property(fc.oneof(fc.uint8Array(), fc.jsonValue().map(pageOf)), (page) => {
       expect(readPage(page)).toEqual([]);
     }),
   );
 });
 
-test("a page holds whole containers, as many of the first as fit, and at least one", () => {
+test("a page holds whole containers, as many of the first as fit, and at least one", async () => {
   const sizes = fc.array(fc.nat(detailsBytesMax - 200), { minLength: 1, maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, (lengths) => {
       const rest = { exposedPorts: { tcp: [], udp: [], sctp: [] }, image: "", createdAt: 0, startedAt: 0 };
       const containers = lengths.map((length, index) => ({

@@ -1,5 +1,5 @@
 /** The order in which a container's networks are searched for a name. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { parseAddressWithPrefix } from "../../base/address.ts";
 import type { Prefix } from "../../base/ip.ts";
@@ -25,8 +25,8 @@ test.each([
   { preferred: defaultNetwork, order: [back, front, defaultNetwork] },
 ])(
   "with a priority for $preferred a container searches $order, however Docker connected them",
-  ({ preferred, order }) => {
-    fc.assert(
+  async ({ preferred, order }) => {
+    await fc.assert(
       fc.property(fc.shuffledSubarray([defaultNetwork, front, back], { minLength: 3 }), (joined) => {
         const attached = joined.map((network, rank) => {
           const addresses = [parseAddressWithPrefix(`10.44.${network}.2/24`)];

@@ -1,6 +1,6 @@
 /** The index against a list of name records that is searched from end to end, after any changes. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Level, NameIndex, type NameRecord, recordsMax } from "./name-index.ts";
@@ -49,8 +49,8 @@ function search(records: readonly NameRecord[], name: string, network: number): 
   return found.length === 0 ? undefined : shown(found);
 }
 
-test("whatever name records come and go, each query finds what a search of its network finds", () => {
-  fc.assert(
+test("whatever name records come and go, each query finds what a search of its network finds", async () => {
+  await fc.assert(
     fc.property(fc.array(aNameRecord, { maxLength: 16 }), fc.array(aNameRecord), (staying, leaving) => {
       const index = indexOf([...leaving, ...staying]);
       for (const record of leaving) index.delete(record);

@@ -26,7 +26,7 @@ const addressBytes: Readonly<Record<number, number>> = { 1: 4, 28: 16 };
 export function recordsIn(response: Buffer): readonly ResourceRecord[] | undefined {
   if (response.readUInt16BE(4) !== 1) return undefined;
   const records: ResourceRecord[] = [];
-  for (let at = questionEnd(response); at < response.length; ) {
+  for (let at = questionEnd(response); at < response.length;) {
     let length = response[at];
     for (; length && length < pointerBits; length = response[at]) at += 1 + length;
     at += length ? 2 : 1;

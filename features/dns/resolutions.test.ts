@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { encode } from "dns-packet";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import { type Ip, ipFromValue } from "../../base/ip.ts";
 import { journalFilesIn } from "../../host/files/journal-files.ts";
@@ -54,7 +54,7 @@ test("when old names fill the limit, a fresh address outlasts the next response 
   expect(resolutions.overflowedAt).toBeUndefined();
 });
 
-test("each address that was sent is kept, a repeated response changes nothing, and a restart loses none", () => {
+test("each address that was sent is kept, a repeated response changes nothing, and a restart loses none", async () => {
   const directory = mkdtempSync(`${tmpdir()}/weave-resolved-`);
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const address = fc.tuple(fc.nat(9), fc.constantFrom("IPv4", "IPv6")).map(([number, family]) => ip(number, family));
@@ -63,7 +63,7 @@ test("each address that was sent is kept, a repeated response changes nothing, a
   );
   const [container, clock] = [{ containerId: "../pod/1" }, { now: () => 0 }];
   const launch = () => new ResolvedNames(journalFilesIn(`${directory}/resolved`), clock);
-  fc.assert(
+  await fc.assert(
     fc.property(responses, (all) => {
       const names = launch();
       for (const [name, addresses] of all) {
@@ -88,7 +88,7 @@ test("each address that was sent is kept, a repeated response changes nothing, a
   );
 });
 
-test("only the answer section gives addresses, and no damaged response throws", () => {
+test("only the answer section gives addresses, and no damaged response throws", async () => {
   const message = encode({
     type: "response",
     questions: [{ type: "A", name: "api.example.com" }],
@@ -102,7 +102,7 @@ test("only the answer section gives addresses, and no damaged response throws", 
   });
   expect(addressesIn(message)).toEqual({ addresses: ["203.0.113.1", "2001:db8::1"], ttlSeconds: 7 });
   const edits = fc.array(fc.tuple(fc.nat(message.length - 1), fc.nat(255)));
-  fc.assert(
+  await fc.assert(
     fc.property(edits, fc.integer({ min: 12, max: message.length }), (changes, length) => {
       const damaged = Buffer.from(message);
       for (const [at, byte] of changes) damaged[at] = byte;

@@ -9,7 +9,7 @@ import {
   type PacketOpt,
   type RecordType,
 } from "dns-packet";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
 import { seededRandom } from "../../base/random.ts";
@@ -267,7 +267,7 @@ test("a response that was kept is given up with the name", () => {
   expect(ask()).toEqual([]);
 });
 
-test("nonsense is refused or ignored, and responses are never answered", () => {
+test("nonsense is refused or ignored, and responses are never answered", async () => {
   const query = queryFor("db.weave.internal", "A");
   const isResponse = Buffer.from(query);
   isResponse.writeUInt8(0x80, 2);
@@ -278,7 +278,7 @@ test("nonsense is refused or ignored, and responses are never answered", () => {
   expect(rcode(responseTo(query.subarray(0, 20)))).toBe(1);
   const failed = decode(Buffer.from(failure(query)));
   expect([rcode(failed), failed.questions]).toEqual([2, decode(query).questions]);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), fc.nat(40), (bytes, at) => {
       const broken = Buffer.from(query);
       broken.set(bytes.subarray(0, Math.max(0, broken.length - at)), Math.min(at, broken.length));

@@ -136,9 +136,9 @@ export class HostDocker implements Feature {
     await this.#rulesCheck.start();
     await this.#network.begin();
     // A starting dockerd opens its socket, and then creates its bridge, its rules or its containers' interfaces.
-    this.#context.kernel.watch(
-      ({ interfaces, rules }) => void ((interfaces || rules) && this.#overlay.follower.subscribe()),
-    );
+    this.#context.kernel.watch(({ interfaces, rules }) => {
+      if (interfaces || rules) this.#overlay.follower.subscribe();
+    });
     this.#overlay.deferredStarts.begin();
     this.#hasReadAll = !this.#hasContainers();
   }

@@ -1,5 +1,5 @@
 /** The table keeps its limit, and no owner can take the room of one that uses less. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { FairTable } from "./fair-table.ts";
 
@@ -12,8 +12,8 @@ const anEntry = fc.record({
   isMinor: fc.boolean(),
 });
 
-test("only an owner above its equal share loses entries, its minor and oldest ones first", () => {
-  fc.assert(
+test("only an owner above its equal share loses entries, its minor and oldest ones first", async () => {
+  await fc.assert(
     fc.property(fc.array(anEntry, { minLength: 50, maxLength: 200 }), (entries) => {
       const table = new FairTable<(typeof entries)[number]>(capacity);
       let model: typeof entries = [];

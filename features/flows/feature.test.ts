@@ -224,11 +224,9 @@ test("a failed write of the record is a warning until a later write succeeds, an
 test("a connection that failed just before a trace is not taken for the trace's probe", async () => {
   const host = await launch();
   const probes = [{ from: client, to: server, protocol: "tcp", port: 5432, delivered: false }] as const;
-  await host.run(
-    "web",
-    2,
-    async () => void (await host.flows.handlers["POST /v1/flows/probes"]({ probes }, undefined as never)),
-  );
+  await host.run("web", 2, async () => {
+    await host.flows.handlers["POST /v1/flows/probes"]({ probes }, undefined as never);
+  });
   await pass(1_100);
   expect((await host.flows.busiest(10)).flows).toMatchObject([{ port: 5432, packetsOut: 2 }]);
 });

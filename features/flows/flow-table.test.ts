@@ -1,5 +1,5 @@
 /** Counters that grow, end and begin anew become flows of the last hour. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { CountedFlow } from "./flow-counters.ts";
 import { FlowTable, type Past } from "./flow-table.ts";
@@ -32,7 +32,7 @@ const counts = (...flows: readonly CountedFlow[]) => ({ flows, missed: 0 });
 test("all that was counted within the hour is told, whenever it was read, and nothing that is older", async () => {
   // How many packets pass in each minute; 0 ends the kernel's counter, which then begins anew.
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.nat(3), { minLength: 1, maxLength: 200 }), async (passing) => {
+    fc.property(fc.array(fc.nat(3), { minLength: 1, maxLength: 200 }), async (passing) => {
       const table = new FlowTable();
       let counter = 0;
       for (const [at, packets] of passing.entries()) {

@@ -1,5 +1,5 @@
 /** The week's record: what makes a row, its limits, its clock, its file, and its way to an admin. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { FlowEndView, RecordedFlowView } from "../../api/mesh-map.ts";
 import { utf8Encode } from "../../base/bytes.ts";
@@ -106,8 +106,8 @@ test("neither a scan nor jobs with ever new names displace other connections, an
   expect([record.bytes, record.incomplete, record.watchedMs]).toEqual([0, [], weekMs]);
 });
 
-test("the file stays within the limit, and a smaller record than the history says so", () => {
-  fc.assert(
+test("the file stays within the limit, and a smaller record than the history says so", async () => {
+  await fc.assert(
     fc.property(aHistory, (history) => {
       const [small, whole] = [recordOf(history, 4_000), recordOf(history)];
       const text = small.saved(date);
@@ -117,8 +117,8 @@ test("the file stays within the limit, and a smaller record than the history say
   );
 });
 
-test("a restart keeps all; its pause makes connections older, but is not watched", () => {
-  fc.assert(
+test("a restart keeps all; its pause makes connections older, but is not watched", async () => {
+  await fc.assert(
     fc.property(aHistory, fc.integer({ min: 1, max: 30 * day }), (history, pauseMs) => {
       const before = recordOf(history);
       const after = restored(restored(before.saved(date)).saved(date + pauseMs));
@@ -147,12 +147,12 @@ test.each([
   expect(record.page(now).flows).toEqual([]);
 });
 
-test("a damaged line of the file costs only itself, and is reported", () => {
+test("a damaged line of the file costs only itself, and is reported", async () => {
   const aDamage = fc.oneof(
     fc.nat().map((at) => (line: string) => line.slice(0, 1 + (at % (line.length - 1)))),
     fc.constantFrom("\0\0", "null", "[]", "{}").map((text) => () => text),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(aHistory, fc.nat(), aDamage, (history, place, damage) => {
       const lines = recordOf(history).saved(date).trimEnd().split("\n");
       const at = place % lines.length;
@@ -163,8 +163,8 @@ test("a damaged line of the file costs only itself, and is reported", () => {
   );
 });
 
-test("no record is written at more than 8 MiB a day, or more than once an hour", () => {
-  fc.assert(
+test("no record is written at more than 8 MiB a day, or more than once an hour", async () => {
+  await fc.assert(
     fc.property(fc.nat(weekRecordBytesMax), (bytes) => {
       expect(writePauseMs(bytes, false)).toBeGreaterThanOrEqual(hour);
       expect(Math.round((bytes * day) / writePauseMs(bytes, true))).toBeLessThanOrEqual(8 * 1_024 * 1_024);

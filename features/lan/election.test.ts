@@ -1,5 +1,5 @@
 /** The election of several ports on one LAN, in virtual time. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
 import { helloEveryMs, LanElection, silenceMs } from "./election.ts";
@@ -54,14 +54,14 @@ function play(ports: readonly Port[], from: number, until: number, each: (now: n
 const roles = (ports: readonly Port[]) => ports.map(({ role }) => role);
 const portsOf = (count: number) => Array.from({ length: count }, (_, name) => new Port(name));
 
-test("two running routers never forward at once, whatever their pauses and reach, and in the end one of the best does", () => {
+test("two running routers never forward at once, whatever their pauses and reach, and in the end one of the best does", async () => {
   const change = fc.record({
     port: fc.nat(3),
     reach: fc.nat(3),
     pauseMs: fc.nat(2 * silenceMs),
     nextInMs: fc.nat(30).map((rounds) => rounds * helloEveryMs),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 30 }), (changes) => {
       const ports = portsOf(4);
       const atMostOne = (now: number) => {

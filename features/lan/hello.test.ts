@@ -1,5 +1,5 @@
 /** Hellos and settings are read from bytes that a LAN device or a member chose. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { deriveIdentity } from "../../crypto/identity.ts";
@@ -25,8 +25,8 @@ const hellos = fc.record({
 const source = "02:00:00:00:00:01";
 const decode = (frame: Uint8Array) => decodeHello(realCrypto, frame, () => true);
 
-test("a hello of a known host is read as it was written, and fits the smallest MTU of IPv6", () => {
-  fc.assert(
+test("a hello of a known host is read as it was written, and fits the smallest MTU of IPv6", async () => {
+  await fc.assert(
     fc.property(hellos, (hello) => {
       const frame = encodeHello(realCrypto, identity, source, hello);
       expect(frame.length).toBeLessThanOrEqual(1_280);
@@ -36,8 +36,8 @@ test("a hello of a known host is read as it was written, and fits the smallest M
   );
 });
 
-test("a hello that was cut or changed behind its Ethernet header is refused", () => {
-  fc.assert(
+test("a hello that was cut or changed behind its Ethernet header is refused", async () => {
+  await fc.assert(
     fc.property(
       hellos,
       fc.oneof(
@@ -57,9 +57,9 @@ test("a hello that was cut or changed behind its Ethernet header is refused", ()
   );
 });
 
-test("an invalid setting costs only itself", () => {
+test("an invalid setting costs only itself", async () => {
   const valid = { port: "eth1", network: "weave", shareDhcp: false };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.jsonValue(), fc.uint8Array(), (other, bytes) => {
       const ports = [other, { ...valid, port: "eth1 up" }, { ...valid, later: true }];
       expect(lanPorts.read(utf8Encode(JSON.stringify({ ports })))?.ports).toEqual([valid]);

@@ -1,5 +1,5 @@
 /** The value `KEY/multicast`, as hosts write it and as a hostile member may. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { isShareableValue } from "../../gossip/shared-values.ts";
@@ -18,8 +18,8 @@ function isShort(address: string): boolean {
   return address.length <= 39;
 }
 
-test("a host's groups are read as they were written, whatever the order of its networks", () => {
-  fc.assert(
+test("a host's groups are read as they were written, whatever the order of its networks", async () => {
+  await fc.assert(
     fc.property(networks, (all) => {
       expect(memberships.write(all.toReversed())).toEqual(memberships.write(all));
       expect(memberships.read(memberships.write(all))).toEqual(all.toSorted((a, b) => a.network - b.network));
@@ -27,9 +27,9 @@ test("a host's groups are read as they were written, whatever the order of its n
   );
 });
 
-test("any other value means that the host gets all groups", () => {
-  fc.assert(fc.property(fc.uint8Array(), (bytes) => memberships.read(bytes) === undefined));
-  fc.assert(
+test("any other value means that the host gets all groups", async () => {
+  await fc.assert(fc.property(fc.uint8Array(), (bytes) => memberships.read(bytes) === undefined));
+  await fc.assert(
     fc.property(fc.jsonValue(), (groups) => Array.isArray(groups) || !read({ networks: [{ network: 0, groups }] })),
   );
   for (const network of [-1, 0.5, 0x10000, "0"]) expect(read({ networks: [{ network }] })).toBeUndefined();

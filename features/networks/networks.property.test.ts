@@ -1,5 +1,5 @@
 /** The reader of declarations, the choice of subnets, and the view that hosts must agree on. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { type Cidr, formatCidr, parseCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -38,27 +38,27 @@ const declarations: fc.Arbitrary<HostDeclarations> = fc.record({
 const meshes = fc.tuple(...keys.map((key) => declarations.map((one) => [key, one] as const)));
 
 describe("the reader", () => {
-  test("reads what was written", () => {
-    fc.assert(
+  test("reads what was written", async () => {
+    await fc.assert(
       fc.property(declarations, (one) => {
         expect(readDeclarations(kind.write(one))).toEqual(one);
       }),
     );
   });
 
-  test("takes any bytes", () => {
+  test("takes any bytes", async () => {
     const values = fc.oneof(fc.uint8Array(), fc.jsonValue().map(json));
-    fc.assert(fc.property(values, (value) => readDeclarations(value).networks.length === 0));
+    await fc.assert(fc.property(values, (value) => readDeclarations(value).networks.length === 0));
   });
 
-  test("a bad entry costs only that entry, and unknown fields are dropped", () => {
+  test("a bad entry costs only that entry, and unknown fields are dropped", async () => {
     const good = { id: "00000001", name: "db", subnet: "10.33.0.0/20", used: true, later: 1 };
     const wrong = fc.oneof(
       fc.jsonValue(),
       fc.constantFrom("weave", "", "-x", "a b", "x".repeat(129), 7).map((name) => ({ ...good, name })),
       fc.constantFrom("10.33.0.1/20", "10.33.0.0/31", "fd00::/64", null).map((subnet) => ({ ...good, subnet })),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(wrong, (entry) => {
         expect(readDeclarations(json({ networks: [good, entry], removed: [entry, good.id, {}] }))).toEqual({
           networks: [{ id: good.id, name: "db", subnet: cidr(good.subnet), used: true, ipv6: false }],
@@ -87,9 +87,9 @@ describe("names", () => {
     expect(["weave", "db", "cameras"].map(numberOf)).toEqual([0, 7649, 51985]);
   });
 
-  test("get subnets in the range that overlap no other, until the range is full", () => {
+  test("get subnets in the range that overlap no other, until the range is full", async () => {
     const ranges = fc.constantFrom(["10.32.0.0/12", 20], ["10.32.0.0/16", 24], ["10.32.0.0/24", 28]);
-    fc.assert(
+    await fc.assert(
       fc.property(ranges, fc.array(fc.string(), { maxLength: 20 }), ([text, prefixLength], names) => {
         const range = cidr(String(text));
         const taken: ReturnType<typeof rangeOfCidr>[] = [];
@@ -133,8 +133,8 @@ describe("the view", () => {
     throw new Error("the hosts do not settle");
   }
 
-  test("is the same on hosts that use no network, in whichever order the declarations came", () => {
-    fc.assert(
+  test("is the same on hosts that use no network, in whichever order the declarations came", async () => {
+    await fc.assert(
       fc.property(meshes, (hosts) => {
         const forwards = new MeshNetworks(new Map(hosts), "x" as PeerKey, everyHost);
         expect(new MeshNetworks(new Map(hosts.toReversed()), "y" as PeerKey, everyHost).all).toEqual(forwards.all);
@@ -142,8 +142,8 @@ describe("the view", () => {
     );
   });
 
-  test("no other host can remove or change a network that this host uses", () => {
-    fc.assert(
+  test("no other host can remove or change a network that this host uses", async () => {
+    await fc.assert(
       fc.property(meshes, fc.subarray(keys), (hosts, present) => {
         const view = new MeshNetworks(new Map(hosts), self, new Set(present));
         for (const network of usedBy(hosts[0]![1])) expect(view.named(network.name)).toMatchObject(network);
@@ -151,8 +151,8 @@ describe("the view", () => {
     );
   });
 
-  test("hosts settle without changing the networks, and then keep no needless removal", () => {
-    fc.assert(
+  test("hosts settle without changing the networks, and then keep no needless removal", async () => {
+    await fc.assert(
       fc.property(meshes, (list) => {
         const hosts = new Map(list);
         const before = shown(new MeshNetworks(hosts, self, everyHost)).map((text) => text.split(" ")[0]);

@@ -1,5 +1,5 @@
 /** The reader of podman's calls, with calls as podman 5 writes them and with any value in any field. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { formatCidr, formatIpv4, subnetOf } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
@@ -20,9 +20,9 @@ const network = {
 const options = { aliases: ["www", id.slice(0, 12)], interface_name: "eth0", static_ips: null, static_mac: null };
 const call = { container_id: id, container_name: "web", port_mappings: null, network, network_options: options };
 
-test("a stored network means what the user asked for, and podman assigns none of its addresses", () => {
+test("a stored network means what the user asked for, and podman assigns none of its addresses", async () => {
   const subnets = fc.record({ address: fc.nat(2 ** 32 - 1), prefixLength: fc.integer({ min: 1, max: 30 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.option(subnets.map(subnetOf)), fc.boolean(), fc.boolean(), (subnet, isInternal, hasDns) => {
       const given = subnet && [{ subnet: formatCidr(subnet) }];
       const asked = { ...network, internal: isInternal, dns_enabled: hasDns, subnets: given };
@@ -52,7 +52,7 @@ test("--ip-range is stored if it is a CIDR block within the subnet", () => {
   expect(() => withRange("10.36.1.1", "10.36.1.127")).toThrow("--ip-range");
 });
 
-test("any value in any field is read into known fields, or refused in a few words", () => {
+test("any value in any field is read into known fields, or refused in a few words", async () => {
   const value = fc.oneof(fc.jsonValue(), fc.string({ minLength: 300, maxLength: 400 }), fc.array(fc.ipV4()));
   const changed = (fields: object) =>
     fc.dictionary(fc.constantFrom(...Object.keys(fields)), value, { maxKeys: 1 }).map((one) => ({ ...fields, ...one }));
@@ -70,7 +70,7 @@ test("any value in any field is read into known fields, or refused in a few word
     }
   };
   const texts = fc.oneof({ arbitrary: calls.map((one) => JSON.stringify(one)), weight: 9 }, fc.json(), fc.string());
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => {
       const outcome = outcomeOf(text);
       if (outcome instanceof WeaveError) return outcome.message.length < 600;

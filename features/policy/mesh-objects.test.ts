@@ -1,5 +1,5 @@
 /** The policies of a mesh, and the labelled containers of its directory. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { apiError } from "../../api/error.ts";
 import type { EventOutput } from "../../base/machine.ts";
@@ -157,7 +157,7 @@ test("no part of an invalid value is enforced, and it is logged once", async () 
 test("whatever members tell, it is read and compiled", async () => {
   const names = fc.constantFrom(`${b}/endpoints/0`, "policy/shop/p", "policy/shop/q/r", "namespace/shop", "namespace/");
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.tuple(names, nearSaid), { maxLength: 5 }), async (values) => {
+    fc.property(fc.array(fc.tuple(names, nearSaid), { maxLength: 5 }), async (values) => {
       const { first, mesh } = twoHosts();
       await first.start("c", "10.32.0.1");
       for (const [name, value] of values) mesh.set(name, Buffer.from(JSON.stringify(value)));

@@ -95,7 +95,9 @@ async function launch(mesh: MemoryMesh, self: PeerKey, ownAddress: string) {
   const machine = new Machine();
   const owner = { container: "weave:expose", interface: "weave" };
   host.allocations.push({ owner, addresses: rowOf("", ownAddress).addresses });
-  const configure = async (port: string) => void (await namespaces.reconcile(port));
+  const configure = async (port: string) => {
+    await namespaces.reconcile(port);
+  };
   const namespaces: Namespaces = new Namespaces(host.table, machine.containerKernel as never, configure);
   const feature = publishFeature({
     ...host.context,

@@ -1,5 +1,5 @@
 /** The allocation of service addresses: collisions, restarts, expiry and quotas. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Cidr, cidrContains, parseCidr, parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -28,11 +28,11 @@ class Store {
   }
 }
 
-test("in a crowded range, addresses are unique, and stay while they are declared, recent or held, also across restarts", () => {
+test("in a crowded range, addresses are unique, and stay while they are declared, recent or held, also across restarts", async () => {
   const tiny = parseCidr("247.67.0.0/29") as Cidr;
   const names = fc.subarray("abcdefghi".split(""));
   const step = fc.record({ names, held: names, elapsedMs: fc.nat(retentionMs), restarts: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 20 }), (steps) => {
       const store = new Store();
       let addresses = new ServiceAddresses(store, tiny);

@@ -78,7 +78,12 @@ export class MeshRoutes {
   readonly name = "Routes";
   readonly warningKind = "networks";
   readonly tasks: readonly Task[] = [
-    { everyMs: underlayEveryMs, run: async () => void (this.#isUsed && this.#readUnderlay()) },
+    {
+      everyMs: underlayEveryMs,
+      run: async () => {
+        if (this.#isUsed) this.#readUnderlay();
+      },
+    },
   ];
   readonly announcements: Announcements;
   readonly accepted: AcceptedRoutes;

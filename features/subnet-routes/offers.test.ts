@@ -1,5 +1,5 @@
 /** Which offers of Services count, whatever nodes announce. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Cidr, formatCidr, parseCidr } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -68,7 +68,7 @@ const anySteps = fc.array(fc.tuple(fc.nat(4), fc.uniqueArray(anyRange, { maxLeng
 const ownsDomain = ({ domainRefusal }: EvaluatedOffer) => domainRefusal === undefined;
 
 test("accepted offers are usual, of nodes, apart from each other, and never displaced by another cluster", async () => {
-  const property = fc.asyncProperty(anySteps, async (steps) => {
+  const property = fc.property(anySteps, async (steps) => {
     const { admin, offer, accepted } = mesh();
     for (const [host, networks, domain] of steps) {
       const ofOthers = () => accepted().filter(({ cluster }) => cluster !== clusters[host]);

@@ -1,5 +1,5 @@
 /** The pure parts: reading other hosts' announcements, the choice of gateways, and the resulting tables. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Cidr, formatCidr, parseCidr, parseIpv4, subnetOf } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
@@ -44,7 +44,7 @@ const has = (intervals: readonly Interval[], address: string) =>
 
 const anyNetwork = fc.record({ address: fc.nat(2 ** 32 - 1), prefixLength: fc.nat(32) }).map(subnetOf);
 
-test("an announcement yields only valid routes, whatever it contains, and reads as it was written", () => {
+test("an announcement yields only valid routes, whatever it contains, and reads as it was written", async () => {
   const item = fc.record({
     network: fc.oneof(anyNetwork.map(formatCidr), fc.jsonValue()),
     twoWay: fc.jsonValue(),
@@ -52,7 +52,7 @@ test("an announcement yields only valid routes, whatever it contains, and reads 
   });
   const json = fc.oneof(fc.jsonValue(), fc.record({ routes: fc.array(item, { maxLength: 200, size: "max" }) }));
   const bytes = json.map((value) => utf8Encode(JSON.stringify(value)));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.uint8Array(), bytes), (value) => {
       const read = kind.read(value) ?? { routes: [] };
       expect(read.routes.filter(({ network, term }) => whyNotRoutable(network) !== undefined || term < 0)).toEqual([]);
@@ -87,9 +87,9 @@ test("a route counts only if it is approved, outside the range, and its next hop
   expect(announcements.candidates({ range, addressOwners })).toEqual([candidate(1, office)]);
 });
 
-test("all hosts choose the same gateway, and one that took over stays when the others return", () => {
+test("all hosts choose the same gateway, and one that took over stays when the others return", async () => {
   const hosts = fc.array(fc.record({ term: fc.nat(3), answers: fc.boolean() }), { minLength: 1, maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(hosts, (states) => {
       fc.pre(states.some(({ answers }) => answers));
       const all = states.map(({ term }, host) => candidate(host, office, term));

@@ -141,7 +141,7 @@ function blocksOf({ peers = [] }: PolicyRule): IpSet {
 function prefixesIn({ family, first, last }: IpRange): readonly string[] {
   const bits = family === "IPv4" ? 32 : 128;
   const prefixes: string[] = [];
-  for (let start = first; start <= last; ) {
+  for (let start = first; start <= last;) {
     let length = bits;
     let size = 1n;
     for (; length > 0 && start % (2n * size) === 0n && start + 2n * size - 1n <= last; length--) size *= 2n;

@@ -1,5 +1,5 @@
 /** Merging flow records in which connections recur and addresses are reused. test/policy/suggest.test.ts judges the policies. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { FlowEndView, FlowRecordView, RecordedFlowView } from "../../api/mesh-map.ts";
 import { connectionsIn } from "./connections.ts";
@@ -51,7 +51,7 @@ test("a connection that recurs keeps its answer and its latest time, and a later
   expect(merged([flow({ lastMs: 9 })], again)).toEqual(["shop/web 5432 answered 5", "shop/web 5432 denied 1"]);
 });
 
-test("records give the same connections in any order, and when one is merged again", () => {
+test("records give the same connections in any order, and when one is merged again", async () => {
   const flows = fc.array(
     fc
       .record({
@@ -62,7 +62,7 @@ test("records give the same connections in any order, and when one is merged aga
       })
       .map(flow),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(flows, flows, (a, b) => {
       expect(merged(b, a, b)).toEqual(merged(a, b));
     }),

@@ -47,7 +47,7 @@ class World {
   }
 
   run(ms: Millis): void {
-    for (const end = this.now + ms; this.now < end; ) {
+    for (const end = this.now + ms; this.now < end;) {
       const first = this.#due.toSorted((a, b) => a.at - b.at)[0];
       this.now = Math.min(end, first?.at ?? never, this.choice.wakeAt());
       const isReached = this.links[this.#inUse] === "works" && this.off.size < this.#members.length;

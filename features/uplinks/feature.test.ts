@@ -42,7 +42,9 @@ async function twoUplinks() {
       if (host.working.has(host.backup || wifi.index)) heardAt = mesh.clock.now();
       return [{ address: member, at: heardAt }];
     },
-    redial: () => void host.redials++,
+    redial: () => {
+      host.redials++;
+    },
     withhold: (withheld) => void Object.assign(host, { withheld }),
   };
   const platform: UplinksPlatform = {

@@ -1,5 +1,5 @@
 /** The barrier's questions and answers: who learns what, and what a hostile host can send. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { type RecordVersionView, recordKeyLengthMax, recordSets } from "../../api/barrier.ts";
 import { latin1Decode } from "../../base/bytes.ts";
@@ -93,14 +93,14 @@ describe("the wire", () => {
   const encodeQuery = (records: readonly object[]) =>
     encodeSurveyMessage({ kind: "appliedQuery", ...header, records: records as RecordVersionView[] });
 
-  test("any versions survive encoding", () => {
+  test("any versions survive encoding", async () => {
     const aRecord = fc.record({
       set: fc.constantFrom(...recordSets),
       key: fc.string({ minLength: 1 }),
       epoch: fc.nat(2 ** 32 - 1),
       version: fc.integer({ min: 0, max: 2 ** 48 - 1 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(aRecord), (records) => {
         expect(decodeSurveyMessage(encodeQuery(records))).toEqual({
           kind: "appliedQuery",
@@ -143,7 +143,7 @@ describe("the wire", () => {
     expect(decodeSurveyMessage(encodeSurveyMessage(answer as never))).toMatchObject({ state: "pending" });
   });
 
-  test("no forged reasons make the requester throw", () => {
+  test("no forged reasons make the requester throw", async () => {
     const { admin, target } = hostsOf();
     const query = decodeSurveyMessage(ask(admin, target));
     const nonce = query?.kind === "appliedQuery" ? query.nonce : expect.fail("no question");
@@ -151,7 +151,7 @@ describe("the wire", () => {
       fc.constantFrom(new Uint8Array(), header.key),
       fc.uint8Array({ minLength: 32, maxLength: 32 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(aKey, fc.uint8Array({ minLength: 1, maxLength: 40 }), (key, reasons) => {
         const forged = encodeSurveyMessage({ kind: "appliedAnswer", nonce, state: "applied", key, reasons });
         expect(deliver(target, admin, forged)).toEqual([]);

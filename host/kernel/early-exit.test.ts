@@ -1,5 +1,5 @@
 /** An early exit lets a packet skip only rules that do nothing for it. The trials of each feature check the same on a real kernel. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { accept, counterNamed, drop, match, type Rule } from "../nftables/rules.ts";
 import { effectsOf, matches, packets } from "../testing/rule-model.ts";
@@ -14,9 +14,9 @@ const rules = fc
 
 test.each(["inet", "bridge"] as const)(
   "no chain of the family %s does anything for a packet that leaves early",
-  (family) => {
+  async (family) => {
     let skipped = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.array(rules, { maxLength: 3 }), { maxLength: 3 }), (entries) => {
         const exits = earlyExits(family, entries);
         const leaving = packets.filter((packet) => effectsOf(exits, packet).length > 0);

@@ -1,5 +1,5 @@
 /** The reconciler on a real kernel. test/lab/host/repair.test.ts damages the tables of a whole router. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { accept, counterNamed, discard, jump, match, set } from "../nftables/rules.ts";
 import { type ScratchNamespace, scratchNamespace } from "../testing/scratch-namespace.ts";
@@ -207,7 +207,7 @@ test("any sequence of declarations leaves what the last one alone would leave", 
       };
     });
   await fc.assert(
-    fc.asyncProperty(states, async (state) => {
+    fc.property(states, async (state) => {
       await walked.kernel.set("test", { tables: [state] });
       await removeAllTables(direct.path);
       await Reconciler.real(direct.path).set("test", { tables: [state] });

@@ -1,5 +1,5 @@
 /** Routes in a table that weave shares with a container and its runtime. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Prefix } from "../../base/ip.ts";
 import { testVariants } from "../../base/testing/variants.ts";
@@ -40,8 +40,8 @@ const routeBy = (...devices: string[]) =>
     protocol: fc.constantFrom(3, ownProtocol),
   });
 
-test("one write reaches the declared routes, and those that yield leave a container's own in force", () => {
-  fc.assert(
+test("one write reaches the declared routes, and those that yield leave a container's own in force", async () => {
+  await fc.assert(
     fc.property(
       fc.array(routeBy("eth0", "tun0")),
       fc.array(routeBy("eth0")),

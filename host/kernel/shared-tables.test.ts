@@ -1,5 +1,5 @@
 /** The owner of the hooks on a real kernel. test/lab/host/repair.test.ts damages the sections of a whole router. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { listCounters } from "../nftables/listing.ts";
 import { accept, counterNamed, drop, goto, jump, match, type Rule, set } from "../nftables/rules.ts";
@@ -155,7 +155,7 @@ test("any sequence of declarations leaves what the last ones alone would leave",
       return { ...section, chains: ports.length === 0 ? [] : [...section.chains, ...input], revision };
     });
   await fc.assert(
-    fc.asyncProperty(sections, async (section) => {
+    fc.property(sections, async (section) => {
       await walked.kernel.set(section.section as string, { tables: [section] });
       latest.set(section.section as string, section);
       await removeAllTables(direct.path);

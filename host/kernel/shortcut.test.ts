@@ -1,5 +1,5 @@
 /** A shortcut changes no packet's fate. The trials of each feature check the same on a real kernel. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   accept,
@@ -40,7 +40,7 @@ function chainOf(name: string, ...targets: readonly string[]): fc.Arbitrary<read
   );
 }
 
-test("a packet that takes a shortcut would pass the sections, and is counted as there", () => {
+test("a packet that takes a shortcut would pass the sections, and is counted as there", async () => {
   const tables = fc.record({
     first: chainOf("first", "inner", "last"),
     second: chainOf("second", "inner", "last"),
@@ -48,7 +48,7 @@ test("a packet that takes a shortcut would pass the sections, and is counted as 
     last: chainOf("last"),
   });
   const taken = { accepted: 0, counted: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(tables, fc.array(matches, { maxLength: 3 }), (chains, description) => {
       const shortcut = shortcutIn(chains, description);
       for (const packet of packets) {

@@ -136,7 +136,7 @@ export interface NetlinkMessage {
 
 /** Iterates over the netlink messages in a buffer. It stops at a truncated message. */
 export function* messagesIn(bytes: Buffer): Generator<NetlinkMessage> {
-  for (let at = 0; at + 16 <= bytes.length; ) {
+  for (let at = 0; at + 16 <= bytes.length;) {
     const length = bytes.readUInt32LE(at);
     if (length < 16 || at + length > bytes.length) return;
     yield {

@@ -245,7 +245,7 @@ function nextHopsIn(
   const hops = attributes.bytes(RTA.MULTIPATH);
   if (hops === undefined) return [{ index: attributes.hostU32(RTA.OIF) ?? 0, gateway: gatewayIn(attributes) }];
   const found = [];
-  for (let at = 0; at + rtnexthopBytes <= hops.length; ) {
+  for (let at = 0; at + rtnexthopBytes <= hops.length;) {
     const body = hops.subarray(at, at + Math.max(rtnexthopBytes, hops.readUInt16LE(at)));
     found.push({ index: body.readUInt32LE(4), gateway: gatewayIn(attributesOf({ ...message, body }, rtnexthopBytes)) });
     at += body.length;

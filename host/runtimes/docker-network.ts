@@ -30,8 +30,7 @@ export const unisolatedLabel = "weave.isolated-by-router";
  * starts with "Docker" and includes the remedy.
  */
 export type DockerNetworkResult =
-  | { readonly state: "there" | "made" | "absent" }
-  | { readonly state: "refused"; readonly why: string };
+  { readonly state: "there" | "made" | "absent" } | { readonly state: "refused"; readonly why: string };
 
 /** Registers the router as a Docker plugin. `socket` is the path of the router's API socket. */
 export function installDockerPlugin(socket: string): void {

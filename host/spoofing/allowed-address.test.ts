@@ -1,13 +1,13 @@
 /** Compares allowed addresses with Node's own matching of networks. */
 
 import { BlockList } from "node:net";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { formatIpv4, networkOf } from "../../base/address.ts";
 import { isAllowed, parseAllowedAddress } from "./allowed-address.ts";
 
-test("a network is its first and last address, and no text breaks it", () => {
-  fc.assert(
+test("a network is its first and last address, and no text breaks it", async () => {
+  await fc.assert(
     fc.property(fc.nat(0xffff_ffff), fc.nat(32), fc.nat(0xffff_ffff), (address, prefixLength, other) => {
       const first = formatIpv4(networkOf({ address, prefixLength }));
       const parsed = parseAllowedAddress(`${first}/${prefixLength}`);
@@ -18,7 +18,7 @@ test("a network is its first and last address, and no text breaks it", () => {
         expect(range.check(one)).toBe(isAllowed([`${first}/${prefixLength}`], one));
     }),
   );
-  fc.assert(fc.property(fc.string(), (text) => void parseAllowedAddress(text)));
+  await fc.assert(fc.property(fc.string(), (text) => void parseAllowedAddress(text)));
 });
 
 test("all IPv6 addresses are no IPv4 address, and the other way round", () => {

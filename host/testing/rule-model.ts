@@ -1,5 +1,5 @@
 /** A model of nftables with a few fields, for the properties of the rules that the router derives from other rules. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Match, match, type Rule, type Statement } from "../nftables/rules.ts";
 
 /** The values of the fields that a packet has. A match of a missing field fails with every operator, as in the kernel. */

@@ -1,5 +1,5 @@
 /** The graph of needed connections: connected, of bounded degree, the same from both ends, and little changed by churn. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { toHex } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -66,8 +66,8 @@ describe("the connections that a host needs beyond its limit", () => {
     expect([choice.isSparse, choice.choose(none).needed.size]).toEqual([false, 18]);
   });
 
-  it("is connected, within the limit, and the same from both ends", () => {
-    fc.assert(
+  it("is connected, within the limit, and the same from both ends", async () => {
+    await fc.assert(
       fc.property(worlds, ({ seed, size, limit }) => {
         const peers = keysOf(seed, size);
         const graph = graphOf(peers, limit);
@@ -80,8 +80,8 @@ describe("the connections that a host needs beyond its limit", () => {
     );
   });
 
-  it("changes two neighbours a cycle when one host comes or goes", () => {
-    fc.assert(
+  it("changes two neighbours a cycle when one host comes or goes", async () => {
+    await fc.assert(
       fc.property(worlds, ({ seed, size, limit }) => {
         const peers = keysOf(seed, size + 1);
         const [before, after] = [graphOf(peers.slice(0, -1), limit), graphOf(peers, limit)];
@@ -97,8 +97,8 @@ describe("the connections that a host needs beyond its limit", () => {
     );
   });
 
-  it("chooses the same whatever the order in which peers came and went", () => {
-    fc.assert(
+  it("chooses the same whatever the order in which peers came and went", async () => {
+    await fc.assert(
       fc.property(worlds, fc.array(fc.nat(), { maxLength: 60 }), ({ seed, size, limit }, steps) => {
         const [self, ...others] = keysOf(seed, size) as [PeerKey, ...PeerKey[]];
         const walked = new ConnectionChoice(self, limit);

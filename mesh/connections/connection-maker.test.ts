@@ -67,7 +67,7 @@ describe("the connection maker", () => {
     maker.connected(1, keyOf(1), [metAt, saidAt]);
     maker.disconnected(60_000, keyOf(1), { code: "lost", message: "", byRemote: false });
     const dialled: Endpoint[] = [];
-    for (let now = maker.wakeAt(); dialled.length < 3; ) {
+    for (let now = maker.wakeAt(); dialled.length < 3;) {
       const [one] = dial(maker, maker.wake(now, 9));
       dialled.push(one?.endpoint as Endpoint);
       maker.ended(now, one?.connection as number, refused);

@@ -1,5 +1,5 @@
 /** Two ends of a stream on a link that loses, repeats and reorders datagrams, in virtual time. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { bytesEqual, concatBytes } from "../../base/bytes.ts";
 import { randomFraction, seededRandom } from "../../base/random.ts";
@@ -46,13 +46,13 @@ function pair(seed: number, weather: typeof calm) {
 
 const bytesOf = (chunks: readonly Uint8Array[]) => concatBytes(...chunks.filter(({ length }) => length > 0));
 
-it("delivers all bytes of both ends once and in order, and then falls silent", () => {
+it("delivers all bytes of both ends once and in order, and then falls silent", async () => {
   const share = (max: number) => fc.double({ min: 0, max, noNaN: true });
   const weathers = fc.record({ loss: share(0.4), repeat: share(0.5), delayMs: fc.nat(2_000), jitterMs: fc.nat(500) });
   const writes = fc.array(fc.record({ isA: fc.boolean(), length: fc.nat(40_000), pauseMs: fc.nat(300) }), {
     maxLength: 8,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(), weathers, writes, (seed, weather, all) => {
       const { a, b, time, write } = pair(seed, weather);
       const [ofA, ofB]: [Uint8Array[], Uint8Array[]] = [[], []];
@@ -100,9 +100,9 @@ it("keeps no segment beyond its window", () => {
   expect(receive(0)).toHaveLength(windowSegments);
 });
 
-it("survives any bytes of a peer", () => {
+it("survives any bytes of a peer", async () => {
   const small = fc.uint8Array({ minLength: 29, maxLength: 40, max: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(small, fc.uint8Array({ maxLength: 1_100, size: "max" }))), (all) => {
       const stream = new DatagramStream();
       stream.write(new Uint8Array(100_000));

@@ -128,7 +128,7 @@ export class DatagramStream {
 
   #takeUnsent(): Uint8Array {
     const data = new Uint8Array(Math.min(segmentDataBytesMax, this.#unsentBytes));
-    for (let filled = 0; filled < data.length; ) {
+    for (let filled = 0; filled < data.length;) {
       const first = this.#unsent[0] as Uint8Array;
       const taken = first.subarray(0, data.length - filled);
       data.set(taken, filled);

@@ -23,9 +23,7 @@ export function frame(...contents: readonly Uint8Array[]): Uint8Array {
 }
 
 export type NextFrame =
-  | { readonly kind: "frame"; readonly bytes: Uint8Array }
-  | { readonly kind: "more" }
-  | { readonly kind: "oversized" };
+  { readonly kind: "frame"; readonly bytes: Uint8Array } | { readonly kind: "more" } | { readonly kind: "oversized" };
 
 export class FrameReader {
   readonly #unread = new ByteQueue();

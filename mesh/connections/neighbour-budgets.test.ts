@@ -21,7 +21,9 @@ function overdrawn() {
   const deps: Partial<ConnectionDeps> = {
     crypto,
     budgets,
-    received: () => void seen.messages++,
+    received: () => {
+      seen.messages++;
+    },
     setPaused(_, isPaused) {
       seen.isPaused = isPaused;
     },

@@ -27,7 +27,9 @@ function afterEjection(targets = ["10.0.0.1", "10.0.9.1:6783"]) {
       targets,
       members,
       durable,
-      onOutput: (output) => void (output.kind === "dial" && dialled.add(output.endpoint.host)),
+      onOutput: (output) => {
+        if (output.kind === "dial") dialled.add(output.endpoint.host);
+      },
     });
   const server = world.launch({ host: "10.0.0.1", targets: targets[0] === "10.0.9.1" ? ["10.0.0.2"] : [] });
   server.step({ kind: "own-addresses", addresses: ["10.0.0.1", "10.0.9.1"] });

@@ -18,8 +18,9 @@ function joined(token = [own, dead, working], members = allMembers) {
       tokenTargets: targets,
       durable,
       members,
-      onOutput: (output) =>
-        void (output.kind === "dial" && dials.add(`${output.endpoint.host} ${output.isLearned ? "learned" : "named"}`)),
+      onOutput: (output) => {
+        if (output.kind === "dial") dials.add(`${output.endpoint.host} ${output.isLearned ? "learned" : "named"}`);
+      },
     });
   const server = world.launch({ host: working });
   let host = launch(token);

@@ -1,5 +1,5 @@
 /** The records that a host keeps do not depend on the order in which floors and statements arrive. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { keyBytes, peerKeyOf } from "../../base/host-id.ts";
 import { seededRandom, shuffled } from "../../base/random.ts";
@@ -31,12 +31,12 @@ function meshOf(payloads: readonly Uint8Array[]): MemberRecords {
   return mesh;
 }
 
-test("in any order, exactly the ephemeral hosts that some floor voids are forgotten", () => {
+test("in any order, exactly the ephemeral hosts that some floor voids are forgotten", async () => {
   const admissions = versions.map((version) => {
     const terms = { ...noTerms, ephemeralSeconds: isEphemeral(version) ? 60 : undefined };
     return signed({ ...admissionOf({ peer: hostOf(version), name: "" }, 0), terms }, version);
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(floor, { maxLength: 4 }), fc.nat(), (floors, seed) => {
       const payloads = [...admissions, ...floors.map((statement, i) => signed(statement, 10 + i))];
       const { membership, records } = meshOf(shuffled(seededRandom(seed), [...payloads, ...payloads]));

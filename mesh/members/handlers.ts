@@ -78,7 +78,10 @@ export function membersHandlers(parts: MembersOperations): Pick<Handlers, Member
   const declare = (body: MembersRequest) =>
     changing(
       () => declaredIn(parts.status()),
-      async () => void (await parts.request(body)),
+      async () => {
+        await parts.request(body);
+        return undefined;
+      },
     );
   return {
     "GET /v1/members": () => membersView(parts),

@@ -1,5 +1,5 @@
 /** Membership holds against stolen keys, restored disks and crashes, and in any order of the records. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { keyBytes } from "../../base/host-id.ts";
 import { standInCrypto as crypto } from "../../crypto/testing/stand-in.ts";
@@ -121,7 +121,7 @@ test("a crash during a dismissal loses no member and undoes no ejection", () => 
   );
 });
 
-test("the order in which records arrive does not matter", () => {
+test("the order in which records arrive does not matter", async () => {
   const hosts = withTwoAdmins();
   const [first, second, third] = hosts;
   second.request(ejection(joined(4, inviteOn(second, 2, {}), second)));
@@ -132,7 +132,7 @@ test("the order in which records arrive does not matter", () => {
     new Host(9, { join: { recoveryKey: recoveryKey.key, secret: new Uint8Array(), addresses: [] } });
   const payloads = [...third.members.channelState.diff(newcomer().members.channelState.digest())];
   const records = payloads.flatMap((payload) => decodeRecords(payload) ?? []);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.shuffledSubarray(records, { minLength: records.length }), (shuffled) => {
       const host = newcomer();
       for (const bytes of shuffled) writesAfter(host, encodeRecords([{ bytes }]));

@@ -1,5 +1,5 @@
 /** Properties of the hosts' signed names and networks. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
 import { deriveIdentity } from "../../crypto/identity.ts";
@@ -28,9 +28,9 @@ const granted = (number: number) => ({
 const networksOf = (host: PeerKey, { members }: Host) =>
   [0, 7, 8].filter((number) => members.mayUseNetwork(host, number));
 
-test("a free name is valid, is not taken, and is the wanted one if that is possible", () => {
+test("a free name is valid, is not taken, and is the wanted one if that is possible", async () => {
   const wish = fc.oneof(fc.string(), fc.constantFrom("höst", "a", "A", "a-2", "x".repeat(63)));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(wish, { size: "medium" }), (wishes) => {
       const taken = new Set<string>();
       for (const wanted of wishes) {
@@ -43,7 +43,7 @@ test("a free name is valid, is not taken, and is the wanted one if that is possi
   );
 });
 
-test("in a connected mesh names are unique, and only the user changes them, whatever the admins' clocks show", () => {
+test("in a connected mesh names are unique, and only the user changes them, whatever the admins' clocks show", async () => {
   const step = fc.record({
     kind: fc.constantFrom("join", "rename", "rename", "eject", "admit", "appoint", "dismiss"),
     by: fc.nat(),
@@ -81,10 +81,10 @@ test("in a connected mesh names are unique, and only the user changes them, what
       expect(new Set(expected.map((one) => one?.toLowerCase())).size).toBe(members.length);
     }
   });
-  fc.assert(property, { numRuns: 60 });
+  await fc.assert(property, { numRuns: 60 });
 });
 
-test("the last change of a host's networks holds on all hosts, whichever admin made it and whatever its clock shows", () => {
+test("the last change of a host's networks holds on all hosts, whichever admin made it and whatever its clock shows", async () => {
   const step = fc.record({
     kind: fc.constantFrom("confine", "confine", "confine", "rename", "eject", "appoint", "dismiss"),
     by: fc.nat(),
@@ -115,7 +115,7 @@ test("the last change of a host's networks holds on all hosts, whichever admin m
       for (const viewer of mesh.hosts) expect(networksOf(host.peer, viewer)).toEqual(expected);
     }
   });
-  fc.assert(property, { numRuns: 60 });
+  await fc.assert(property, { numRuns: 60 });
 });
 
 test("of two changes in a partition the host keeps only common networks, and a dismissed admin changes none", () => {

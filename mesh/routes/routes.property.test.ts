@@ -1,5 +1,5 @@
 /** Routes against a dumb twin (Floyd and Warshall), and the laws of the broadcast tree. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import type { PeerKey } from "../../base/host-id.ts";
 import { keyOf, recordOf } from "../testing/records.ts";
@@ -63,8 +63,8 @@ function distancesOf(claims: readonly (readonly number[])[], without?: number): 
 const number = new Map<PeerKey, number>(Array.from({ length: peers }, (_, i) => [keyOf(i), i]));
 
 describe("routes", () => {
-  it("take the shortest path over links that both ends list, as the dumb twin finds it", () => {
-    fc.assert(
+  it("take the shortest path over links that both ends list, as the dumb twin finds it", async () => {
+    await fc.assert(
       fc.property(someClaims, (claims) => {
         const graph = graphOf(claims);
         const distance = distancesOf(claims);
@@ -92,8 +92,8 @@ describe("routes", () => {
     );
   });
 
-  it("name as alternatives the neighbours that lead there without us, nearest first", () => {
-    fc.assert(
+  it("name as alternatives the neighbours that lead there without us, nearest first", async () => {
+    await fc.assert(
       fc.property(someLinks, (claims) => {
         const graph = graphOf(claims);
         for (let self = 0; self < peers; self++) {
@@ -138,9 +138,9 @@ describe("routes", () => {
       expect(hops.filter((hop) => !before[i]?.includes(hop)).length).toBeLessThanOrEqual(1);
   });
 
-  it("lead over peers that prefer not to relay only without another path, and still to every peer once", () => {
+  it("lead over peers that prefer not to relay only without another path, and still to every peer once", async () => {
     const someStubs = fc.uniqueArray(fc.nat(peers - 1));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(someLinks, someClaims), fc.nat(peers - 1), someStubs, (claims, source, stubs) => {
         const graph = graphOf(claims, stubs);
         const parents = new Map([[source, source]]);
@@ -186,8 +186,8 @@ describe("routes", () => {
 });
 
 describe("the link graph", () => {
-  it("is the same whether built at once or changed record by record", () => {
-    fc.assert(
+  it("is the same whether built at once or changed record by record", async () => {
+    await fc.assert(
       fc.property(fc.array(someClaims, { minLength: 1, maxLength: 4 }), (history) => {
         const grown = new LinkGraph();
         for (const claims of history) setAll(grown, claims);

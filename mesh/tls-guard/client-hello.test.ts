@@ -1,5 +1,5 @@
 /** The parser of ClientHellos and the proof in them, which are the only code that a stranger reaches. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { utf8Encode } from "../../base/bytes.ts";
 import { realCrypto } from "../../crypto/primitives.ts";
@@ -44,8 +44,8 @@ function bodyOf(hello: Fields, ...extensions: readonly Uint8Array[]): Buffer {
 const parsed = (body: Uint8Array) => alpnNamesOf(Uint8Array.from(handshakeMessage(1, body)));
 
 describe("the parser", () => {
-  test("returns exactly the names of the ALPN extension", () => {
-    fc.assert(
+  test("returns exactly the names of the ALPN extension", async () => {
+    await fc.assert(
       fc.property(fields, names, (hello, offered) => {
         expect(parsed(bodyOf(hello, alpnOf(offered)))).toEqual(offered);
         expect(parsed(bodyOf(hello))).toEqual([]);
@@ -53,8 +53,8 @@ describe("the parser", () => {
     );
   });
 
-  test("refuses a ClientHello that is cut off or goes on, even if its outer length agrees", () => {
-    fc.assert(
+  test("refuses a ClientHello that is cut off or goes on, even if its outer length agrees", async () => {
+    await fc.assert(
       fc.property(fields, names, fc.nat(), bytes(8, 1), (hello, offered, cut, extra) => {
         const body = bodyOf(hello, alpnOf(offered));
         expect(parsed(body.subarray(0, cut % body.length))).toBeUndefined();
@@ -64,8 +64,8 @@ describe("the parser", () => {
     );
   });
 
-  test("refuses another message, two ALPN extensions, and a name or an extension that overruns its list", () => {
-    fc.assert(
+  test("refuses another message, two ALPN extensions, and a name or an extension that overruns its list", async () => {
+    await fc.assert(
       fc.property(fields, names, (hello, offered) => {
         const alpn = alpnOf(offered);
         expect(alpnNamesOf(handshakeMessage(2, bodyOf(hello, alpn)))).toBeUndefined();
@@ -77,9 +77,9 @@ describe("the parser", () => {
     );
   });
 
-  test("never throws, and returns only bytes of its input, when bytes are changed", () => {
+  test("never throws, and returns only bytes of its input, when bytes are changed", async () => {
     const changes = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(fields, names, changes, (hello, offered, changed) => {
         const message = handshakeMessage(1, bodyOf(hello, alpnOf(offered)));
         for (const [at, value] of changed) message[at % message.length] = value;
@@ -96,9 +96,9 @@ describe("the proof", () => {
   const verdict = (secrets: readonly number[], ...offered: readonly Uint8Array[]) =>
     checkHelloProof(realCrypto, secrets.map(secretOf), offered);
 
-  test("is right exactly if both hosts have a secret in common", () => {
+  test("is right exactly if both hosts have a secret in common", async () => {
     const secrets = fc.uniqueArray(fc.nat(3), { maxLength: 2 });
-    fc.assert(
+    await fc.assert(
       fc.property(secrets, secrets, bytes(16, 16), (ofDialer, ofListener, nonce) => {
         const expected = ofDialer.some((secret) => ofListener.includes(secret)) ? "right" : "wrong";
         expect(verdict(ofListener, utf8Encode("h2"), proofOf(ofDialer, nonce))).toBe(expected);

@@ -31,7 +31,10 @@ async function connectedSockets(): Promise<readonly [near: Socket, far: Socket]>
   const far = connect((server.address() as AddressInfo).port, "127.0.0.1").setNoDelay();
   const [near] = (await once(server, "connection")) as [Socket];
   server.close();
-  onTestFinished(() => void [near.destroy(), far.destroy()]);
+  onTestFinished(() => {
+    near.destroy();
+    far.destroy();
+  });
   return [near, far];
 }
 

@@ -5,7 +5,7 @@ import { HandshakeQueue } from "./handshake-queue.ts";
 
 function compute(ms: number): void {
   const start = process.cpuUsage();
-  for (let used = process.cpuUsage(start); used.user + used.system < 1_000 * ms; ) used = process.cpuUsage(start);
+  for (let used = process.cpuUsage(start); used.user + used.system < 1_000 * ms;) used = process.cpuUsage(start);
 }
 
 test.each([

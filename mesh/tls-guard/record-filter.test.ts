@@ -1,5 +1,5 @@
 /** Which records OpenSSL gets. Each refused handshake differs from an honest one in one place. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { realCrypto } from "../../crypto/primitives.ts";
 import { certificateMessage, handshakeMessage, sealRecord, vector } from "../testing/hostile-tls.ts";
@@ -40,10 +40,10 @@ function filtered(chunks: readonly Uint8Array[]): { passed: Buffer[]; refusal?: 
   return { passed };
 }
 
-test("an honest handshake passes, wherever TCP splits it", () => {
+test("an honest handshake passes, wherever TCP splits it", async () => {
   const records = [...honest, data(100)];
   const stream = Buffer.concat(records);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.nat(stream.length)), (cuts) => {
       const ends = [0, ...cuts.toSorted((a, b) => a - b)];
       expect(filtered(ends.map((start, index) => stream.subarray(start, ends[index + 1])))).toEqual({

@@ -1,7 +1,7 @@
 /** Flags, file and environment give one configuration, or a named error. */
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, describe, expect, test } from "vitest";
 import type { WeaveError } from "../../base/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
@@ -156,8 +156,8 @@ describe("configuration", () => {
     expect(read([`--password-file=${file}`]).warnings).toHaveLength(1);
   });
 
-  test("whatever is given, the answer is a configuration or a named error", () => {
-    fc.assert(
+  test("whatever is given, the answer is a configuration or a named error", async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.oneof(fc.string(), fc.constantFrom("--port", "--mtu=1", "h1"))),
         fc.string(),

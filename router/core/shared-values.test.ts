@@ -1,5 +1,5 @@
 /** A confined host signs arbitrary values: which of them another router stores. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type Cidr, parseCidr } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
@@ -87,9 +87,9 @@ test("a host that is not confined shares a container in any network", () => {
 const host = "a".repeat(64);
 const encoded = (value: unknown) => utf8Encode(JSON.stringify(value));
 
-test("a value of an unknown kind is stored, whatever it holds", () => {
+test("a value of an unknown kind is stored, whatever it holds", async () => {
   const values = fc.oneof(fc.jsonValue().map(encoded), fc.uint8Array());
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom("network/db", `${host}/groups`), values, (name, value) => {
       expect(() => validateValue(name, value)).not.toThrow();
     }),

@@ -1,5 +1,5 @@
 /** `dependentPairs` against a search for each pair and each failed host. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { dependentPairs, type PathGraph, pairsMax } from "./dependent-pairs.ts";
 
@@ -21,10 +21,10 @@ function reaches({ neighbours, relays }: PathGraph<number>, from: number, to: nu
   return seen.has(to);
 }
 
-test("a pair depends on a host if it has a way now, and none without that host", () => {
+test("a pair depends on a host if it has a way now, and none without that host", async () => {
   const host = fc.nat(7);
   const paths = fc.array(fc.tuple(host, host), { maxLength: 16, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(paths, fc.array(host, { maxLength: 3 }), (given, stubs) => {
       const graph = graphOf(8, given, stubs);
       const all = graph.hosts.flatMap((one) => graph.hosts.slice(one + 1).map((other) => [one, other] as const));

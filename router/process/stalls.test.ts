@@ -40,7 +40,7 @@ test("the longest of ten minutes is told, and older ones are forgotten", () => {
 test("whatever holds this process's loop up is noticed", async () => {
   const stalls = watchStalls(() => performance.now());
   await new Promise((resolve) => void setTimeout(resolve, 400));
-  for (const until = performance.now() + 700; performance.now() < until; );
+  for (const until = performance.now() + 700; performance.now() < until;);
   await new Promise((resolve) => void setTimeout(resolve, 250));
   expect(stalls.longestMs()).toBeGreaterThan(400);
 });
@@ -51,6 +51,6 @@ test("a long callback for I/O is a stall, and sleeping is none", async () => {
   await promisify(execFile)("sleep", ["1"]);
   expect(stalls.longestMs()).toBeLessThan(performance.now() - began - 500);
   await promisify(execFile)("true");
-  for (const until = performance.now() + 1_200; performance.now() < until; );
+  for (const until = performance.now() + 1_200; performance.now() < until;);
   expect(stalls.longestMs()).toBeGreaterThanOrEqual(1_199);
 });

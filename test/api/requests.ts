@@ -2,7 +2,7 @@
  * Requests to the API, drawn from its description: those that it allows, and those that it forbids in one place. Texts are
  * mostly words that mean something in a mesh, so that requests get further than the first check.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { faultIn, type Operation, type Parameter, resolved, type Schema } from "./description.ts";
 
 export interface Request {

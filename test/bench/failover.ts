@@ -13,7 +13,7 @@ const cut = `table inet cut { chain in { type filter hook prerouting priority -1
 /** Waits until pings and their answers take only the direct link. While it doubts that link, Tailscale also sends them to its relay. */
 export async function awaitDirect({ from, address }: Way, ground: Ground, signal: AbortSignal): Promise<void> {
   const [count, bytes] = [100, 1_000];
-  for (const deadline = performance.now() + 1_000 * directSecondsMax; performance.now() < deadline; ) {
+  for (const deadline = performance.now() + 1_000 * directSecondsMax; performance.now() < deadline;) {
     signal.throwIfAborted();
     const [direct, relayed] = [await countBytes(ground, underlayLink), await countBytes(ground, thirdLink)];
     const words = ["-nq", `-c${count}`, `-s${bytes}`, "-i0.002", "-W1", address];

@@ -3,7 +3,7 @@
 # programs that weave and the lab tests use. No program of that architecture is run.
 set -eu
 cd "$(dirname "$0")/../.."
-packages=base-files,bash,busybox-static,conntrack,coreutils,dash,ethtool,grep,iproute2,iptables,iputils-ping,kmod,libstdc++6
+packages=base-files,bash,busybox-static,conntrack,coreutils,dash,ethtool,grep,iproute2,iptables,iputils-ping,kmod,libatomic1,libstdc++6
 packages=$packages,mount,netbase,nftables,procps,python3-minimal,runc,sed,util-linux
 archive=$PWD/build/machines/vm-$1-$(echo $packages | sha256sum | cut -c1-8).cpio
 if [ ! -e "$archive" ]; then

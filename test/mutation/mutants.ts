@@ -31,9 +31,7 @@ export interface Switches {
 
 /** The names of functions and methods. With `except`, all but these. Functions inside a function belong to it. */
 export type Functions =
-  | readonly string[]
-  | { readonly except: readonly string[] }
-  | { readonly steps: readonly string[] };
+  readonly string[] | { readonly except: readonly string[] } | { readonly steps: readonly string[] };
 
 /** A node of an ESTree syntax tree. Only the fields that this file reads. */
 interface Node {

@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type RunnerTestCase, type RunnerTestSuite, TestRunner } from "vitest";
 import { areas } from "./areas.ts";
 import { loadMutated } from "./load-mutated.ts";

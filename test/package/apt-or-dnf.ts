@@ -2,7 +2,7 @@
 import { dockerHostFiles, Machine } from "./machine.ts";
 
 /** Debian's packages bring the programs, and an empty rpm registers them under the names and versions of RHEL 9. */
-const switchToDnf = `apt-get install --yes --no-install-recommends iproute2 iputils-ping procps
+const switchToDnf = `apt-get install --yes --no-install-recommends iproute2 iputils-ping libatomic1 procps
 rm /etc/debian_version
 mkdir -p /etc/rpm
 echo '%_dbpath /var/lib/rpm' >/etc/rpm/macros
@@ -13,7 +13,7 @@ Release: 1
 Summary: none
 License: none
 Provides: system-release, /bin/sh, glibc = 2.34, libstdc++ = 11.2.1
-Provides: gzip, iproute, iputils, procps-ng, tar, util-linux
+Provides: gzip, iproute, iputils, libatomic, procps-ng, tar, util-linux
 %description
 %files
 END

@@ -74,7 +74,7 @@ describe("the archive", () => {
     const follow = async (heading: string) => {
       for (const { command } of stepsOf("install", heading)) await shell(command);
     };
-    await shell("apt-get install --yes --no-install-recommends iproute2 iputils-ping procps");
+    await shell("apt-get install --yes --no-install-recommends iproute2 iputils-ping libatomic1 procps");
     await follow("The archive");
     expect(await shell("weave launch --mtu 12 || systemctl is-enabled weave || true")).toBe("disabled\n");
     await shell("weave launch --mtu 1300; systemctl is-enabled weave; /usr/local/libexec/netavark/weave info");

@@ -49,7 +49,9 @@ async function workerState() {
 
 const joined = { state: "member", places: 1, hasAddresses: true };
 const left = { state: undefined, places: 0, hasAddresses: false };
-const isReady = async () => void (await worker?.ok(weave, "status", "--ready", "--wait", "90s"));
+const isReady = async () => {
+  await worker?.ok(weave, "status", "--ready", "--wait", "90s");
+};
 
 beforeAll(async () => {
   const tree = await machineFiles(12);

@@ -1,6 +1,6 @@
 /** Two clusters and a plain host in one mesh, with the real feature, records and directories: who can pose, and what joining admits. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import {
   anonymousClient,
@@ -261,52 +261,40 @@ test("a selector that requires no owner admits no endpoint of another policy dom
     deny: (peer: Peer) => [[], [guard(["Deny", peer])]] as const,
   };
   await fc.assert(
-    fc.asyncProperty(
-      domain,
-      plainPeer,
-      claims,
-      fc.constantFrom(...Object.values(forms)),
-      async (own, peer, web, form) => {
-        const hosts = await mixedMesh();
-        const others = names.filter((name) => name !== own);
-        const [policies, guards] = form(peer);
-        await hosts[own].run(honest, policies, guards);
-        for (const other of others) await hosts[other].run(web);
-        for (const other of others) expect(await hosts[own].open(domains[other].web), other).toBe("");
-      },
-    ),
+    fc.property(domain, plainPeer, claims, fc.constantFrom(...Object.values(forms)), async (own, peer, web, form) => {
+      const hosts = await mixedMesh();
+      const others = names.filter((name) => name !== own);
+      const [policies, guards] = form(peer);
+      await hosts[own].run(honest, policies, guards);
+      for (const other of others) await hosts[other].run(web);
+      for (const other of others) expect(await hosts[own].open(domains[other].web), other).toBe("");
+    }),
   );
 });
 
 test("a selector that requires an owner matches only that owner's endpoints, whatever the others claim", async () => {
   await fc.assert(
-    fc.asyncProperty(
-      domain,
-      domain,
-      labels,
-      fc.constantFrom("allow", "accept", "deny"),
-      async (own, named, more, form) => {
-        const hosts = await mixedMesh();
-        const { owner } = domains[named];
-        const peer = {
-          namespaceSelector: { matchLabels: { team: "sales" } },
-          podSelector: { matchLabels: { app: "web", ...owner } },
-        };
-        const web = { ...honest, labels: { ...more, app: "web", ...owner } };
-        const guards = {
-          allow: [],
-          accept: [guard(["Accept", peer], ["Deny", everybody])],
-          deny: [guard(["Deny", peer])],
-        };
-        for (const name of names)
-          if (name !== own) await hosts[name].run(web);
-          else await hosts[name].run(web, form === "allow" ? [allowing(peer)] : [], guards[form]);
-        for (const name of names)
-          expect(await hosts[own].open(domains[name].web), name).toBe(
-            (name === named) === (form === "deny") ? "" : "in,out",
-          );
-      },
-    ),
+    fc.property(domain, domain, labels, fc.constantFrom("allow", "accept", "deny"), async (own, named, more, form) => {
+      const hosts = await mixedMesh();
+      const { owner } = domains[named];
+      const peer = {
+        namespaceSelector: { matchLabels: { team: "sales" } },
+        podSelector: { matchLabels: { app: "web", ...owner } },
+      };
+      const web = { ...honest, labels: { ...more, app: "web", ...owner } };
+      const guards = {
+        allow: [],
+        accept: [guard(["Accept", peer], ["Deny", everybody])],
+        deny: [guard(["Deny", peer])],
+      };
+      for (const name of names)
+        if (name !== own) await hosts[name].run(web);
+        else await hosts[name].run(web, form === "allow" ? [allowing(peer)] : [], guards[form]);
+      for (const name of names)
+        expect(await hosts[own].open(domains[name].web), name).toBe(
+          (name === named) === (form === "deny") ? "" : "in,out",
+        );
+    }),
     { numRuns: 60 },
   );
 });

@@ -103,7 +103,9 @@ test("a subject stays stale until a check succeeds", async () => {
 test("a change during a check is left for the next check", async () => {
   const { admit, take } = await checkedHost();
   await admit(81);
-  await take(async () => void (await admit(82)));
+  await take(async () => {
+    await admit(82);
+  });
   expect(await take()).toEqual([db]);
 });
 

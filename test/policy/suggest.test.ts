@@ -2,7 +2,7 @@
  * A suggestion permits exactly the flows that it was made from. Each test reads the printed file as `weave apply` does, and the
  * judge of these tests, which shares no code with the product, decides.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { FlowEndView, RecordedFlowView } from "../../api/mesh-map.ts";
 import type { Labels } from "../../api/policy-types.ts";
@@ -100,7 +100,7 @@ describe("a suggestion", () => {
   const outcomes = fc.constantFrom({}, {}, {}, { answered: false }, { verdict: "denied" as const });
   const drawnFlows = fc.array(fc.tuple(fc.nat(), fc.nat(), fc.constantFrom(...services), outcomes), { maxLength: 30 });
 
-  test("permits the answered flows and no others, even when all containers have new addresses and other labels", () => {
+  test("permits the answered flows and no others, even when all containers have new addresses and other labels", async () => {
     const property = fc.property(identities, drawnFlows, (all, drawn) => {
       const generation = (first: number) =>
         all.map(([namespace, own], at) => {
@@ -155,7 +155,7 @@ describe("a suggestion", () => {
       );
       expect(refusedBy(inForce({ policies }), seen)).toEqual([]);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   test("from several runs of a job is one policy, which also restricts the next run", () => {
@@ -320,7 +320,7 @@ describe("a suggestion", () => {
     );
   });
 
-  test("takes no rule, YAML or terminal code from a name or a label", () => {
+  test("takes no rule, YAML or terminal code from a name or a label", async () => {
     const hostile = fc.constantFrom("\n", "\r", "\u2028", "\u0085", "\x1b[2J", "*.", ",", "$X", '"', " #", ": ", "---");
     const text = fc
       .array(fc.oneof(hostile, fc.constant("example.com")), { minLength: 1 })
@@ -336,7 +336,7 @@ describe("a suggestion", () => {
         "192.0.2.1:1,example.org:1,10.32.9.1:1",
       ]);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   test("stays within the limits of a policy when a service has thousands of peers, and says so", () => {

@@ -47,7 +47,9 @@ export class Disk implements DurableState {
     };
     const after = (ms: Millis, run: () => void) => {
       let isCancelled = false;
-      time.after(ms, () => void (!isCancelled && this.#cache === cache && run()));
+      time.after(ms, () => {
+        if (!isCancelled && this.#cache === cache) run();
+      });
       return () => {
         isCancelled = true;
       };

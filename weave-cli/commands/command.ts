@@ -86,8 +86,10 @@ function addWithHelp(parent: Command, text: CommandText): Command {
  * The loaded function receives the command's arguments, and then its options.
  */
 export function lazily<Words extends unknown[]>(load: () => Promise<(...words: Words) => unknown>) {
-  // biome-ignore lint/plugin: These are the arguments of the call to this function.
-  return async (...words: Words) => void (await (await load())(...words));
+  return async (...words: Words) => {
+    // biome-ignore lint/plugin: These are the arguments of the call to this function.
+    await (await load())(...words);
+  };
 }
 
 /** Wraps the action of a command that confines hosts, or that turns on a feature which weakens confinement. */

@@ -1,5 +1,5 @@
 /** Which addresses of the mesh the packet thread finds in a frame. ownership.test.ts and ingress.test.ts have real packets. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, it } from "vitest";
 import { loadHooks } from "../../testing/hooks.ts";
 
@@ -84,13 +84,13 @@ it.each([
   expect(read(frame)).toEqual({ kind: "unreadable" });
 });
 
-it("finds the claim in every beginning of a frame that it can read", () => {
+it("finds the claim in every beginning of a frame that it can read", async () => {
   const claims = [
     ipv4(otherMac, a, b),
     arp(otherMac, 2, chosenMac, a, b),
     ipv6(otherMac, ipv6Of(b), ipv6Of(b), "3c", `3a00000000000000${advertisement(a, chosenMac)}`),
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...claims), fc.integer({ min: 14, max: 100 }), (frame, bytes) => {
       const found = Object.values(read(frame.slice(0, 2 * bytes)));
       expect(found.includes("unreadable") || found.includes(a)).toBe(true);

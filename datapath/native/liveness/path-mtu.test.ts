@@ -1,5 +1,5 @@
 /** The search for a path's MTU, in virtual time, on a path whose real MTU the test knows. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { loadHooks } from "../../testing/hooks.ts";
 
@@ -68,8 +68,8 @@ describe("the search for a path's MTU", () => {
     expect(path.probes).toEqual([1_280, 1_500]);
   });
 
-  it("finds any size to 8 bytes within 4 s, and never more than passes", () => {
-    fc.assert(
+  it("finds any size to 8 bytes within 4 s, and never more than passes", async () => {
+    await fc.assert(
       fc.property(sizes, sizes, sizes, (ceiling, mtu, device) => {
         const path = new Path(ceiling, mtu);
         path.device = device;
@@ -88,8 +88,8 @@ describe("the search for a path's MTU", () => {
     }
   });
 
-  it("notices a black hole within 2 s and has a size that passes, then searches anew", () => {
-    fc.assert(
+  it("notices a black hole within 2 s and has a size that passes, then searches anew", async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1_280, max: 9_000 }), fc.integer({ min: 576, max: 8_999 }), (before, by) => {
         const path = new Path(9_000, before).run(4_000);
         const size = path.found.size;
@@ -187,8 +187,8 @@ describe("the search for a path's MTU", () => {
     expect(path.run(1_000).found).toMatchObject({ size: 9_000, isComplete: true });
   });
 
-  it("holds its size through random loss, one probe in twenty", () => {
-    fc.assert(
+  it("holds its size through random loss, one probe in twenty", async () => {
+    await fc.assert(
       fc.property(fc.integer(), (seed) => {
         let state = seed >>> 0;
         const path = new Path(1_500, 1_500);

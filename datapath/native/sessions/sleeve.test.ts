@@ -1,5 +1,5 @@
 /** Compares parts of the packet thread with simple models: the windows with a set, the sealing with tweetnacl and golden datagrams. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import nacl from "tweetnacl";
 import { describe, expect, it } from "vitest";
 import { loadHooks } from "../../testing/hooks.ts";
@@ -26,13 +26,13 @@ function acceptAllByMemory(counters: readonly bigint[]): boolean[] {
 }
 
 describe("the replay window", () => {
-  it("takes what a set takes, under small steps, repeats and jumps in both directions", () => {
+  it("takes what a set takes, under small steps, repeats and jumps in both directions", async () => {
     const step = fc.oneof(
       fc.integer({ min: -70, max: 70 }),
       fc.integer({ min: -40_000, max: 40_000 }),
       fc.constantFrom(0, 1, 63, 64, 65, 32_703, 32_704, 32_705, -32_703, -32_704, 1_000_000),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.bigInt(0n, 2n ** 63n), fc.array(step, { maxLength: 300 }), (start, steps) => {
         const counters: bigint[] = [start];
         for (const by of steps) {
@@ -72,8 +72,8 @@ describe("sealing", () => {
   const echo = "02000040000000070000000000000009";
   const aeads = ["aes-256-gcm", "chacha20-poly1305"] as const;
 
-  it("agrees with tweetnacl for every length", () => {
-    fc.assert(
+  it("agrees with tweetnacl for every length", async () => {
+    await fc.assert(
       fc.property(bytes(16, 16), bytes(0, 1_500), bytes(32, 32), (header, content, secret) => {
         const box = nacl.secretbox(content, Buffer.concat([header, Buffer.alloc(8)]), secret);
         const expected = Buffer.concat([header, box.subarray(16), box.subarray(0, 16)]);

@@ -1,5 +1,5 @@
 /** Tables that other hosts' frames can fill: the MAC table under claims of several hosts, and the flood limits. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { loadHooks } from "../../testing/hooks.ts";
 
@@ -78,12 +78,12 @@ describe("a MAC", () => {
     expect(results.filter((result) => result.endsWith("!"))).toEqual(["held!"]);
   });
 
-  it("moves at most once in five seconds, however often other hosts claim it", () => {
+  it("moves at most once in five seconds, however often other hosts claim it", async () => {
     const claims = fc.array(fc.tuple(fc.integer({ min: 1, max: 4 }), fc.integer({ min: 1, max: 3_000 })), {
       minLength: 100,
       maxLength: 300,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(claims, (steps) => {
         let at = 0;
         const frames = steps.map(([owner, by]): Frame => {

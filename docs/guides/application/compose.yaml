@@ -4,7 +4,7 @@ name: shop
 services:
   # On home and office
   web:
-    image: python:3.13-alpine
+    image: python:3.15-alpine
     command: python3 /app.py
     restart: unless-stopped
     environment:

@@ -1,14 +1,14 @@
 /** The parser of filters, with generated input. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { listed, listingOf, self } from "../testing/listings.ts";
 import { Catalog } from "./catalog.ts";
 import { compilePattern, containerTest, parseFilters, valuesMax } from "./filters.ts";
 import { HttpRefusal } from "./refusal.ts";
 
-test("both of Docker's notations yield the values that were sent", () => {
+test("both of Docker's notations yield the values that were sent", async () => {
   const values = fc.uniqueArray(fc.string(), { minLength: 1, maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.dictionary(fc.string(), values, { maxKeys: 4 }), (filters) => {
       const lists = Object.entries(filters);
       const sets = lists.map(([name, list]) => [name, Object.fromEntries(list.map((value) => [value, true]))]);
@@ -21,7 +21,7 @@ test("both of Docker's notations yield the values that were sent", () => {
   );
 });
 
-test("any text is either a usable filter or the client's error", () => {
+test("any text is either a usable filter or the client's error", async () => {
   const catalog = new Catalog("front", self);
   catalog.update(listingOf([listed("home", "web", { exposedPorts: [{ port: 80, protocol: "tcp" }] })]), 0);
   const name = fc.constantFrom("ancestor", "expose", "health", "id", "label", "name", "network", "status", "__proto__");
@@ -31,7 +31,7 @@ test("any text is either a usable filter or the client's error", () => {
     fc.json(),
     filters.map((value) => JSON.stringify(value)),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(texts, (text) => {
       try {
         [...catalog.entries.values()].filter(containerTest(parseFilters(text), catalog));
@@ -48,10 +48,10 @@ test("the number of values is limited", () => {
   expect(withValues(valuesMax + 1)).toThrow("at most 64");
 });
 
-test("a name pattern matches as the regular expression does", () => {
+test("a name pattern matches as the regular expression does", async () => {
   const body = fc.string({ unit: fc.constantFrom("a", "b", ".", "\\.", ".*"), maxLength: 6 });
   const pattern = fc.tuple(fc.constantFrom("", "^"), body, fc.constantFrom("", "$")).map((parts) => parts.join(""));
-  fc.assert(
+  await fc.assert(
     fc.property(pattern, fc.string({ unit: fc.constantFrom("a", "b", "."), maxLength: 6 }), (source, text) => {
       expect(compilePattern(source)(text)).toBe(new RegExp(source).test(text));
     }),

@@ -40,7 +40,7 @@ export function splitIntoIntervals(
   const within = new Map<PolicyRule, number>();
   let first = 0n;
   let rules: readonly PolicyRule[] = [];
-  for (let next = 0; next < edges.length; ) {
+  for (let next = 0; next < edges.length;) {
     const { at } = edges[next] as Edge;
     const before = new Map<PolicyRule, boolean>();
     for (let edge = edges[next]; edge?.at === at; edge = edges[++next]) {

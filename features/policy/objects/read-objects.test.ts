@@ -1,5 +1,5 @@
 /** Reads the objects that the Kubernetes agent sends. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { PolicyObjectsRequest } from "../../../api/policy.ts";
 import { readRequest } from "../../../api/server/request.ts";
@@ -32,10 +32,10 @@ test("a request without a list is refused as a whole: it would take all objects 
   expect(() => readRequest(PolicyObjectsRequest, { namespaces: [], pods: [] })).toThrow("policies is missing");
 });
 
-test("whatever is handed in, it is read", () => {
+test("whatever is handed in, it is read", async () => {
   const metadata = fc.record({ namespace: fc.constantFrom("shop", "a b"), name: fc.constantFrom("p", "") });
   const policies = fc.array(fc.oneof(fc.record({ metadata, spec: nearSpec }), fc.jsonValue()));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.record({ namespaces: fc.array(nearSaid), pods: fc.array(nearSaid), policies }), (value) => {
       new Objects("kubernetes", () => []).replace(readObjects(value).objects);
     }),

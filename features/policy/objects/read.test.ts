@@ -1,5 +1,5 @@
 /** Policies as the API server takes and refuses them. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { IIPBlock } from "kubernetes-models/networking.k8s.io/v1/IPBlock";
 import type { INetworkPolicy } from "kubernetes-models/networking.k8s.io/v1/NetworkPolicy";
 import type { INetworkPolicyEgressRule } from "kubernetes-models/networking.k8s.io/v1/NetworkPolicyEgressRule";
@@ -145,9 +145,9 @@ test("every field of Kubernetes' own types is known", () => {
   });
 });
 
-test("what cannot be understood never allows more than nothing in its place", () => {
+test("what cannot be understood never allows more than nothing in its place", async () => {
   const metadata = { namespace: "shop", name: "p" };
-  fc.assert(
+  await fc.assert(
     fc.property(nearSpec, (spec) => {
       try {
         const policy = readPolicy({ metadata, spec: spec as PolicySpec }, () => {});

@@ -153,7 +153,7 @@ export function orderFor(
   };
   let order = cards.heights.map((_, at) => at);
   if (order.length > orderedMax) return order;
-  for (let cost = costOf(order), before = Number.POSITIVE_INFINITY; cost < before; ) {
+  for (let cost = costOf(order), before = Number.POSITIVE_INFINITY; cost < before;) {
     before = cost;
     for (const later of order.keys())
       for (let earlier = 0; earlier < later; earlier++) {

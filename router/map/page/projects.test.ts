@@ -1,5 +1,5 @@
 /** The view by project: folding loses no container and no flow, and the layout keeps cards and lanes apart. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { MembersView } from "../../../api/members.ts";
 import type { MapFlowView, MapHostView } from "../../../api/mesh-map.ts";
@@ -42,7 +42,7 @@ function projectsOf(given: readonly Container[], flows: readonly (readonly [numb
   );
 }
 
-test("each running container is in one row, and each flow in the link between the rows of its ends", () => {
+test("each running container is in one row, and each flow in the link between the rows of its ends", async () => {
   const aContainer = fc.record({
     host: fc.constantFrom("a", "b"),
     project: fc.constantFrom("shop", "blog", "standalone", "internet", undefined),
@@ -50,7 +50,7 @@ test("each running container is in one row, and each flow in the link between th
     isRunning: fc.boolean(),
   });
   const someFlows = fc.array(fc.tuple(fc.nat(), fc.nat(), fc.boolean()));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(aContainer, { minLength: 1, maxLength: 200, size: "max" }), someFlows, (containers, flows) => {
       const { cards, links } = projectsOf(containers, flows);
       const rows = cards.flatMap(({ services }) => services);
@@ -105,8 +105,8 @@ test("healthy and protected replicas do not hide one that is not", () => {
   ]);
 });
 
-test("wires that pass each other share a lane only if they end at the same row, and stay within the card", () => {
-  fc.assert(
+test("wires that pass each other share a lane only if they end at the same row, and stay within the card", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.record({ fromY: fc.nat(20), toY: fc.nat(20) }), { maxLength: 30 }), (arcs) => {
       const { offsets, gutter } = lanesOf(arcs);
       const spans = arcs.map(({ fromY, toY }, at) => ({
@@ -123,9 +123,9 @@ test("wires that pass each other share a lane only if they end at the same row, 
   );
 });
 
-test("cards do not overlap, and stay within the drawing", () => {
+test("cards do not overlap, and stay within the drawing", async () => {
   const someHeights = fc.array(fc.integer({ min: 40, max: 900 }), { minLength: 1, maxLength: 30 });
-  fc.assert(
+  await fc.assert(
     fc.property(someHeights, fc.integer({ min: 320, max: 3_000 }), (heights, width) => {
       const cards = { width: 300, heights };
       const grid = gridFor(cards, { width, height: 800 });

@@ -4,7 +4,7 @@
  */
 import { request as ask } from "node:http";
 import { text as readText } from "node:stream/consumers";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { beforeAll, describe, expect, test } from "vitest";
 import { hostsOf, readLab } from "../../../weave-cli/lab/state.ts";
 import { answerOf, faultIn, type Operation, operations } from "../../api/description.ts";
@@ -55,7 +55,7 @@ describe.each(operations.map((one) => [`${one.method} ${one.path}`, one] as cons
   const { operation, path } = described;
 
   test.skipIf(ending.includes(path))("answers what is allowed as described", async () => {
-    const answers = fc.asyncProperty(allowed(described), async (request) => {
+    const answers = fc.property(allowed(described), async (request) => {
       const answer = await answerTo(request);
       if (answer !== undefined) expectDocumented(operation, answer);
     });
@@ -64,7 +64,7 @@ describe.each(operations.map((one) => [`${one.method} ${one.path}`, one] as cons
 
   const wrong = forbidden(described);
   test.skipIf(wrong === undefined)("refuses what is not", async () => {
-    const refusals = fc.asyncProperty(wrong as fc.Arbitrary<Request>, async (request) => {
+    const refusals = fc.property(wrong as fc.Arbitrary<Request>, async (request) => {
       const answer = await answerTo(request);
       expect(answer?.status, answer?.text).toBeGreaterThanOrEqual(400);
       expectDocumented(operation, answer as Answer);

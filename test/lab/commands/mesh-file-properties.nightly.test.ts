@@ -2,7 +2,7 @@
  * Random mesh files against real routers. h1 is the admin. Each case starts from the state that the one before has left.
  * The expected state comes from the file, and the actual one from the operations of `weave route ls` and the like.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { stringify } from "yaml";
 import { applyFile, type Client, diffFile, exportMesh } from "../../../weave-cli/mesh-file/operations.ts";
@@ -173,7 +173,7 @@ async function settle(
   order: readonly string[],
   apply = (host: string) => applyFile(lab.client(host), readMeshFile("file", text), { prune: true }),
 ) {
-  for (const deadline = performance.now() + 60_000; ; ) {
+  for (const deadline = performance.now() + 60_000; ;) {
     const left: unknown[] = [];
     for (const host of order) {
       const { steps, waiting } = await apply(host);
@@ -196,7 +196,7 @@ async function expectState(file: File): Promise<void> {
 const orders = fc.shuffledSubarray([...hosts], { minLength: hosts.length });
 
 test("after apply the mesh is as the file says, and its export changes nothing", { timeout }, async () => {
-  const property = fc.asyncProperty(files, orders, async (file, order) => {
+  const property = fc.property(files, orders, async (file, order) => {
     await settle(await textOf(file), order);
     await expectState(file);
     const { text, leftOut } = await exportMesh(lab.client(admin));
@@ -241,7 +241,7 @@ function dyingClient(host: string): Client {
 test("an apply that is killed after each step is completed, and opens nothing before it has closed all", {
   timeout,
 }, async () => {
-  const property = fc.asyncProperty(files, orders, async (file, order) => {
+  const property = fc.property(files, orders, async (file, order) => {
     const text = await textOf(file);
     const wanted = new Set(expectedFacts(file));
     await settle(text, order, async (host) => {
@@ -285,7 +285,7 @@ const faults: readonly (readonly [pattern: RegExp, replacement: string])[] = [
 ];
 
 test("an invalid file changes nothing", { timeout }, async () => {
-  const property = fc.asyncProperty(files, async (file) => {
+  const property = fc.property(files, async (file) => {
     const valid = await textOf(file);
     await diffFile(lab.client(admin), readMeshFile("file", valid), { prune: true });
     for (const [pattern, replacement] of faults) {

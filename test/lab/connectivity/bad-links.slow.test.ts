@@ -47,7 +47,9 @@ describe("four hosts", () => {
       }),
     ]);
     await lab.ok("h2", "nft", ["add table inet cut", ...rules].join("\n"));
-    onTestFinished(async () => void (await heal()));
+    onTestFinished(async () => {
+      await heal();
+    });
   }
   const heal = () => lab.exec("h2", "nft", "delete", "table", "inet", "cut");
 

@@ -82,7 +82,7 @@ const wakeUpBudget = { router: 150, datapath: 25 } as const;
 async function idleWakeUps(lab: MeshLab, role: keyof typeof wakeUpBudget): Promise<number> {
   const [process] = await processesOf(hostNamed(await readLab(lab.name), "h1"), role);
   const count = () => mainThreadWakeUpsOf(process?.pid ?? expect.fail(`h1 has no ${role} process`));
-  for (const began = performance.now(); ; ) {
+  for (const began = performance.now(); ;) {
     const [before, since] = [count(), performance.now()];
     await sleep(sampleEveryMs);
     const rate = (60_000 * (count() - before)) / (performance.now() - since);

@@ -154,7 +154,9 @@ describe("real programs find those of their own network, and hear no other", () 
       other,
       program: lab.start(one, ...isolated, one),
     }));
-    onTestFinished(async () => void (await Promise.all(all.map(({ program }) => program.stop("SIGKILL")))));
+    onTestFinished(async () => {
+      await Promise.all(all.map(({ program }) => program.stop("SIGKILL")));
+    });
     for (const { other, program } of all) await program.printed(new RegExp(found.replace("NAME", other)), 120_000);
     for (const { one, other, program } of all)
       expect(new Set(program.stdout().match(/h\dc\d/g)).add(one)).toEqual(new Set([one, other]));

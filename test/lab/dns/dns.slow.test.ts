@@ -177,7 +177,9 @@ test("the DNS server answers neither the underlay nor containers of other hosts"
 
 test("a container whose name DNS cannot have is found by another one, which weave attach says", async () => {
   const name = `${lab.name}-web-`;
-  onTestFinished(async () => void (await sh("h2", `weave detach ${name}; ip netns delete ${name}`)));
+  onTestFinished(async () => {
+    await sh("h2", `weave detach ${name}; ip netns delete ${name}`);
+  });
   const { addresses, warnings } = JSON.parse(await sh("h2", `ip netns add ${name}; weave attach --json ${name}`));
   await lab.settled();
   expect(await dig(`${/resolves as (\S+);/.exec(warnings.join())?.[1]}`)).toBe(addresses[0].split("/")[0]);
@@ -330,7 +332,9 @@ test("such a flood also leaves a response to a client whose queries are redirect
   );
   await sh(laptop, "ip address add 192.168.7.2/24 dev eth0; ip link set eth0 up; ip route add default via 192.168.7.1");
   await sh("h1", "weave expose --from lan");
-  onTestFinished(async () => void (await sh("h1", "weave hide; ip link delete lan")));
+  onTestFinished(async () => {
+    await sh("h1", "weave hide; ip link delete lan");
+  });
   const host = await lab.hostAddress("h1");
   await soon(() => dig("h2c1.weave.internal", laptop, host)).toBe(lab.address("h2c1"));
   await running("h1c1", "python3", "-uc", floodingClient, server);

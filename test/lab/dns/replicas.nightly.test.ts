@@ -70,7 +70,9 @@ function toolsOf(lab: ContainerLab) {
           const now = Date.now();
           return until(async () => since(now).some(({ text }) => text === wanted), { what: wanted, timeoutMs });
         },
-        [Symbol.asyncDispose]: async () => void (await Promise.race([started.stop(), started.ended])),
+        [Symbol.asyncDispose]: async () => {
+          await Promise.race([started.stop(), started.ended]);
+        },
       };
     },
     states: async (host: string, service: string) =>
@@ -107,8 +109,9 @@ describe("a replica in a container", () => {
     const options = `--name ${name} ${joining} -v ${join(script, "..")}:/mnt ${flags}`;
     await sh(`${runtime} run -d ${options} ${busyboxImage} sh /mnt/run.sh`);
     return {
-      [Symbol.asyncDispose]: async () =>
-        void (await lab.attempt("h2", `${runtime} kill ${name} || :; ${runtime} rm -f ${name}`)),
+      [Symbol.asyncDispose]: async () => {
+        await lab.attempt("h2", `${runtime} kill ${name} || :; ${runtime} rm -f ${name}`);
+      },
     };
   }
 

@@ -77,7 +77,7 @@ test(`${minutes} minutes of faults from seed ${seed}`, { timeout: (minutes + 6) 
   const broadcasts = lab.start("h2c1", "ping", "-n", "-b", "-i0.1", "-Iethwe", "255.255.255.255");
   const victims = hosts.filter((host) => host !== "h2");
 
-  for (const end = Date.now() + minutes * 60_000; Date.now() < end; ) {
+  for (const end = Date.now() + minutes * 60_000; Date.now() < end;) {
     await Promise.all(hosts.map(answerBroadcasts));
     // Two at a time, on different hosts.
     const struck = shuffled(random, victims).slice(0, 2);

@@ -144,7 +144,9 @@ describe.each([
       lab
         .client("h2")
         .call("PATCH /v1/policy/kubernetes", { set: { ...none, ...set }, removed: { ...none, policies } });
-    onTestFinished(async () => void (await change({}, ["shop/one"])));
+    onTestFinished(async () => {
+      await change({}, ["shop/one"]);
+    });
     for (const client of [near.address, emptyNode]) {
       const spec = { podSelector: {}, ingress: [{ from: [{ ipBlock: { cidr: `${client}/32` } }] }] };
       await change({ policies: [{ metadata: { namespace: "shop", name: "one" }, spec }] });

@@ -35,7 +35,9 @@ function journeyOn(lab: Lab, runtime: "docker" | "podman", hasIpv6Egress: boolea
 
   /** Starts a container for the current test. */
   async function run(name: string, flags: string): Promise<void> {
-    onTestFinished(async () => void (await sh("h1", `${runtime} rm -f ${runtime === "podman" ? "-t0" : ""} ${name}`)));
+    onTestFinished(async () => {
+      await sh("h1", `${runtime} rm -f ${runtime === "podman" ? "-t0" : ""} ${name}`);
+    });
     await sh("h1", `${runtime} run -d --name ${name} --network weave ${flags} ${withPrograms} ${busyboxImage}`);
   }
 
@@ -194,7 +196,9 @@ describe.each(isFull ? ([20, 28, 29] as const) : ([20, 28] as const))("Docker %i
 
   test("a host without IPv6 routes still resets a connection between containers", async () => {
     await sh("h1", "ip -6 route del default");
-    onTestFinished(async () => void (await sh("h1", "ip -6 route add default via 2001:db8:5::fe")));
+    onTestFinished(async () => {
+      await sh("h1", "ip -6 route add default via 2001:db8:5::fe");
+    });
     await run("job", "-l weave.egress=[::/0]:8");
     await expectStates("job", { [`tcp,${far().ipv6},8`]: "open", [`tcp,${far().ipv6},7`]: refused });
   });

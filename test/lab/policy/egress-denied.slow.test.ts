@@ -97,7 +97,9 @@ test("--follow prints earlier denials, and then each new one once, as text and a
   await fetches("watched", "first.example.org");
   const text = lab.start("h1", "weave", "flows", "--denied", "-f", "watched");
   const json = lab.start("h1", "weave", "flows", "--denied", "--follow", "--json", "watched");
-  onTestFinished(async () => void (await Promise.all([text.stop(), json.stop()])));
+  onTestFinished(async () => {
+    await Promise.all([text.stop(), json.stop()]);
+  });
   for (const follower of [text, json]) await follower.printed("first.example.org");
   expect(await fetches("watched", "api.example.com")).toBe(true);
   await fetches("watched", "second.example.org");

@@ -169,15 +169,18 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
       "h1",
       `docker run -d --name other --network weave -l weave.egress=api.example.com:80,${forbidden.lan}:81 -l weave.namespace=ci ${withPrograms} busybox`,
     );
-    onTestFinished(async () => void (await sh("h1", "docker rm -f other")));
+    onTestFinished(async () => {
+      await sh("h1", "docker rm -f other");
+    });
     const lookUp = inside("/usr/bin/getent ahostsv4 api.example.com | head -1 | cut -d\\  -f1", "other");
     const own = await sh("h1", lookUp);
+    const ofJob = await sh("h1", lookUp.replace("other", "job"));
     const results = await Promise.all([
       gets(own, 20, "other"),
       gets(`${forbidden.lan}:81`, 20, "other"),
       gets(`${own}:81`, 2, "other"),
       gets(forbidden.lan, 2, "other"),
-      gets(await sh("h1", lookUp.replace("other", "job")), 2, "other"),
+      gets(ofJob, 2, "other"),
     ]);
     expect(results).toEqual([true, true, false, false, false]);
     const other = container(await lab.known("h1", "other"));
@@ -229,7 +232,9 @@ describe.each(isFull ? ([20, 26, 28, 29] as const) : ([20, 28] as const))("Docke
     expect(await sh("h1", `docker run --rm ${flags} timeout 20 wget -qO- api.example.com`)).toBe("hello");
 
     await sh("h1", `docker run -d --name agent ${flags}`);
-    onTestFinished(async () => void (await sh("h1", "docker rm -f agent")));
+    onTestFinished(async () => {
+      await sh("h1", "docker rm -f agent");
+    });
     expect(await sh("h1", "docker exec agent nslookup -type=a example.net")).toContain(forbidden.ipv4);
     const urls = ["example.net", `to-${forbidden.lan.replaceAll(".", "-")}.example.org`];
     expect(await Promise.all(urls.map((url) => gets(url, 2, "agent")))).toEqual([false, false]);

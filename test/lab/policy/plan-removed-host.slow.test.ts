@@ -79,7 +79,8 @@ spec:
   expect((await dryRun(allowing("db"))).denied).not.toContain("web db");
 });
 
-const allowlistOf = (...entries: readonly string[]) => `version: 1\nnetworks: { ci: { egress: [${entries}] } }\n`;
+const allowlistOf = (...entries: readonly string[]) =>
+  `version: 1\nnetworks: { ci: { egress: [${entries.join()}] } }\n`;
 
 test("an allowlist that has their names covers them too", async () => {
   expect(await dryRun(allowlistOf("h1:9100"))).toEqual({ status: 1, denied: ["build MyCache", "job H2"] });

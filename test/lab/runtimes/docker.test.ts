@@ -123,10 +123,8 @@ test("the labels of an image choose no policy, and a container with a wrong labe
   await commit("impostor", "app=web com.docker.compose.project=my_shop com.docker.compose.service=web");
   await run("h2", "impostor", "impostor");
   await sh("h2", `docker exec impostor ping -c1 -w30 ${await addressOf("h2", "other")}`);
-  expect(await Promise.all([gets("impostor", await addressOf("h1", "pg")), gets("impostor", db)])).toEqual([
-    false,
-    false,
-  ]);
+  const pgAddress = await addressOf("h1", "pg");
+  expect(await Promise.all([gets("impostor", pgAddress), gets("impostor", db)])).toEqual([false, false]);
   await commit("labelled", "app=db");
   await run("h2", "repeated", "-l app=db labelled");
   expect(await says("h2", "weave status")).toContain("policy default/db does not select repeated");

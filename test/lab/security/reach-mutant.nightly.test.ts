@@ -17,7 +17,9 @@ test("without the check of IP options, a container with an allowlist makes its h
   for (let seed = 1; seed <= 20; seed++) {
     const { disagreements } = await compare(lab, seed);
     const found = disagreements.find(({ text }) => leak.test(text));
-    if (found) return void (await annotate(`seed ${seed}: ${found.text}`));
+    if (found === undefined) continue;
+    await annotate(`seed ${seed}: ${found.text}`);
+    return;
   }
   expect.fail("20 seeds have not found the leak");
 });

@@ -81,7 +81,9 @@ export function containerLab(options: MeshLabOptions) {
   const plugins = new Map<string, Promise<string>>();
   let image: Promise<void> | undefined;
 
-  beforeAll(async () => void (await mkdir(directory, { recursive: true })));
+  beforeAll(async () => {
+    await mkdir(directory, { recursive: true });
+  });
   afterAll(async () => {
     await labDown(lab.name);
     await endContainers(directory);

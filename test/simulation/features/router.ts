@@ -65,7 +65,11 @@ export class FeatureRouter {
       kernel,
       disk: { store: this.#store(), assertRoom() {} },
       store: { hasWaitingWrites: false },
-      cache: { flush: () => void (drive.isAlive && host.disk.flush()) },
+      cache: {
+        flush: () => {
+          if (drive.isAlive) host.disk.flush();
+        },
+      },
       clock,
       report,
       platform: simulatedPlatform(site, this),
@@ -142,7 +146,9 @@ export class FeatureRouter {
         this.#refuseIfDue("HOST_NETLINK_REFUSED");
         if (this.drive.isAlive) rowFiles.write(row);
       },
-      remove: (row: EndpointRow) => void (this.drive.isAlive && rowFiles.remove(row)),
+      remove: (row: EndpointRow) => {
+        if (this.drive.isAlive) rowFiles.remove(row);
+      },
     };
     const table = new EndpointTable(files, ended);
     const observed = (write: (rows: readonly EndpointRow[]) => void) => (rows: readonly EndpointRow[]) => {
@@ -162,7 +168,9 @@ export class FeatureRouter {
     return {
       get: (key) => disk.get(key),
       keys: (prefix) => disk.keys(prefix),
-      write: (writes) => void (this.drive.isAlive && disk.writeNow(writes)),
+      write: (writes) => {
+        if (this.drive.isAlive) disk.writeNow(writes);
+      },
     };
   }
 

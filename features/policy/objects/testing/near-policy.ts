@@ -1,5 +1,5 @@
 /** Arbitrary JSON in the shape of specs of policies, of labels and of lists of containers: much of it valid, and wrong in any place. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 /** Mostly as it should be, else anything, absent or with an unknown field. */
 function near<T>(valid: fc.Arbitrary<T>): fc.Arbitrary<unknown> {

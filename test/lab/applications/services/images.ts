@@ -24,7 +24,7 @@ export async function installHey(): Promise<string> {
 /** Returns the archive that every host needs. */
 export function archiveCommonImages(directory: string): Promise<string> {
   return archive(join(directory, "common"), "programs.sh", [], {
-    "python:3.13-alpine": { Cmd: ["python3"] },
+    "python:3.15-alpine": { Cmd: ["python3"] },
     "redis:7-alpine": { Cmd: ["redis-server"], WorkingDir: "/data" },
     "nginx:1.28-alpine": { Cmd: ["nginx", "-g", "daemon off;"], StopSignal: "SIGQUIT" },
   });

@@ -43,7 +43,9 @@ export async function startLoad(lab: ContainerLab, port: number, requestsPerSeco
     until(async () => (await made()) >= requests, { what: `${requests} requests`, timeoutMs: 600_000, everyMs: 500 });
   await reach(workers);
   return {
-    continueFor: async (more) => void (await reach((await made()) + more)),
+    continueFor: async (more) => {
+      await reach((await made()) + more);
+    },
     stop: () => hey.stop("SIGINT"),
     async finish(requestsMin = 0) {
       // A worker begins a request only after its last one has ended.

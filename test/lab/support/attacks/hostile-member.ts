@@ -39,7 +39,7 @@ export class HostileMember {
     await once(socket, "secureConnect");
     // The router may reset the connection of an attacker, which `isConnected` then shows.
     socket.on("error", () => {});
-    socket.on("data", (bytes) => {
+    socket.on("data", (bytes: Buffer) => {
       for (const answer of member.received(bytes)) socket.write(answer);
     });
     for (const bytes of member.start(channelOf(socket)!)) socket.write(bytes);

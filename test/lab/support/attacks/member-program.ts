@@ -32,7 +32,7 @@ async function visit(): Promise<void> {
   const closed = new Promise((resolve) => socket.on("close", resolve));
   socket.on("error", () => {});
   socket.on("secureConnect", () => write(member.start(channelOf(socket)!)));
-  socket.on("data", (bytes) => write(member.received(bytes)));
+  socket.on("data", (bytes: Buffer) => write(member.received(bytes)));
   while (!member.isActive && !socket.destroyed) await sleep(10);
   if (mode === "nested") write([member.broadcast("values", member.value(nestedName, nestedValue))]);
   if (mode === "share") write([member.presence()]);

@@ -319,7 +319,9 @@ export function describeSurveys(setups: readonly Setup[]): void {
   describe.each(setups.map((setup, index) => [setup.name, setup, `h${index + 3}`] as const))("%s", (_, setup, name) => {
     const host = new SurveyedHost(lab, name, setup);
     beforeAll(() => host.install());
-    afterAll(async () => void (setup.docker || (await podmanClear(lab, name))));
+    afterAll(async () => {
+      if (!setup.docker) await podmanClear(lab, name);
+    });
 
     test("before weave, the survey tells open from closed", async () => {
       host.forged["as the member"] = mesh.memberAddresses;

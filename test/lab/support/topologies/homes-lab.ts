@@ -88,6 +88,8 @@ export async function homesLab(kinds: readonly NatKind[], launchFlags: readonly 
       for (const host of hosts) await labKill(name, host, "host");
       await Promise.all(hosts.map((host) => labStart(name, host, { timeoutMs: defaultTimeoutMs })));
     },
-    [Symbol.asyncDispose]: async () => void (await labDown(name)),
+    [Symbol.asyncDispose]: async () => {
+      await labDown(name);
+    },
   };
 }

@@ -108,7 +108,7 @@ export class ManyHosts implements AsyncDisposable {
    * other hosts' work would otherwise pile up on this machine's few cores.
    */
   async grow(members: readonly string[], hosts: readonly string[]): Promise<void> {
-    for (let joined = 0; joined < hosts.length; ) {
+    for (let joined = 0; joined < hosts.length;) {
       // The favoured joiner learns the links first, so the others may still be verifying them.
       if (joined > 0) await this.#awaitSpareProcessorTime();
       const group = hosts.slice(joined, joined + (members.length + joined < singlyFrom ? joinsAtOnce : 1));

@@ -67,7 +67,7 @@ async function answersAgain({ program }: PingStream): Promise<boolean> {
       .matchAll(/icmp_seq=(\d+) .*time=/g),
   ];
   const hasAnswer = () => answers().some(([, seq]) => Number(seq) > underWayMax);
-  for (const end = Date.now() + answerMsMax; !hasAnswer() && Date.now() < end; ) await sleep(10);
+  for (const end = Date.now() + answerMsMax; !hasAnswer() && Date.now() < end;) await sleep(10);
   return hasAnswer();
 }
 

@@ -22,7 +22,7 @@ export function vxlanIn({ bytes }: Capture, port: number): { readonly frames: Vx
   const others: Buffer[] = [];
   // Linux cooked capture, first or second version.
   const [headerBytes, protocolAt] = bytes.readUInt32LE(20) === 276 ? [20, 0] : [16, 14];
-  for (let at = 24; at + 16 <= bytes.length; ) {
+  for (let at = 24; at + 16 <= bytes.length;) {
     const [seconds, micros, length] = [bytes.readUInt32LE(at), bytes.readUInt32LE(at + 4), bytes.readUInt32LE(at + 8)];
     const record = bytes.subarray(at + 16, at + 16 + length);
     at += 16 + length;
