@@ -51,29 +51,15 @@ export function decodeSafely<T>(bytes: Uint8Array, decode: (bytes: Uint8Array) =
   }
 }
 
-const hexCodes = Array.from("0123456789abcdef", (digit) => digit.charCodeAt(0));
-/** The number of bytes per call of `String.fromCharCode`, because a call accepts only a limited number of arguments. */
-const hexBytesAtOnce = 4096;
-
-/**
- * Returns the bytes as lower-case hex. The text is built from character codes, because joining digits takes three
- * times as long, and the key of every gossip record passes through here.
- */
+/** Returns the bytes as lower-case hex. */
 export function toHex(bytes: Uint8Array): string {
-  let text = "";
-  for (let start = 0; start < bytes.length; start += hexBytesAtOnce) {
-    const codes: number[] = [];
-    for (let i = start; i < Math.min(bytes.length, start + hexBytesAtOnce); i++) {
-      const byte = bytes[i] as number;
-      codes.push(hexCodes[byte >> 4] as number, hexCodes[byte & 15] as number);
-    }
-    // biome-ignore lint/plugin: `hexBytesAtOnce` limits the length.
-    text += String.fromCharCode(...codes);
-  }
-  return text;
+  return bytes.toHex();
 }
 
-/** Decodes hex. Returns undefined unless `text` is an even number of hex digits. */
+/**
+ * Decodes hex. Returns undefined unless `text` is an even number of hex digits. `Uint8Array.fromHex` would take three
+ * times as long for a key.
+ */
 export function fromHex(text: string): Uint8Array | undefined {
   if (text.length % 2 !== 0 || !/^[0-9a-fA-F]*$/.test(text)) return undefined;
   const bytes = new Uint8Array(text.length / 2);

@@ -1,18 +1,5 @@
-/** Helpers for maps that create missing entries or limit their size. */
+/** Helpers for maps that limit their size. */
 import type { Millis } from "./time.ts";
-
-/** Returns the value of `key`, after storing the result of `create` if there was none. */
-export function getOrCreate<Key, Value>(
-  map: { get(key: Key): Value | undefined; set(key: Key, value: NoInfer<Value>): unknown },
-  key: Key,
-  create: () => NoInfer<Value>,
-): Value {
-  const known = map.get(key);
-  if (known !== undefined && known !== null) return known;
-  const value = create();
-  map.set(key, value);
-  return value;
-}
 
 /** Sets the entry as the map's newest, and evicts the oldest entry if there are more than `sizeMax`. */
 export function setLatest<Key, Value>(map: Map<Key, Value>, key: Key, value: Value, sizeMax: number): void {

@@ -3,7 +3,6 @@
 import type { CniRequest } from "../api/containers.ts";
 import { printed } from "../api/plugin-reply.ts";
 import type { HttpReply } from "../api/routes.ts";
-import { getOrCreate } from "../base/maps.ts";
 import type { ContainerOverlay } from "../features/containers/overlay.ts";
 import type { AddressOwner } from "../features/containers/owners.ts";
 import type { Feature } from "../features/feature.ts";
@@ -19,7 +18,7 @@ export function cniFeature(overlay: ContainerOverlay, platform: CniPlatform): Fe
   const served = {
     ...overlay,
     platform,
-    delegations: (network: string) => getOrCreate(byNetwork, network, () => new Map()),
+    delegations: (network: string) => byNetwork.getOrInsertComputed(network, () => new Map()),
   };
   return { name: "CNI", handlers: { "POST /v1/cni": (call, signal) => answerPlugin(served, call, signal) } };
 }

@@ -16,7 +16,7 @@ import { fromHex, toHex } from "../base/bytes.ts";
 import type { PeerKey } from "../base/host-id.ts";
 import { pushAll } from "../base/lists.ts";
 import { type EventOutput, event, type Machine } from "../base/machine.ts";
-import { getOrCreate, RecentMap } from "../base/maps.ts";
+import { RecentMap } from "../base/maps.ts";
 import { type Millis, never } from "../base/time.ts";
 import { ControlPeer, eagerness, idlePathsAmong } from "./control-peer.ts";
 import { controlStatus } from "./control-status.ts";
@@ -256,7 +256,10 @@ export class DatapathControl implements Machine<DatapathInput, DatapathOutput, D
   }
 
   #peerSeen(peer: OverlayPeer): ControlPeer {
-    const known = getOrCreate(this.#peers, peer.key, () => new ControlPeer(this.#deps, this.#options, peer, this.#now));
+    const known = this.#peers.getOrInsertComputed(
+      peer.key,
+      () => new ControlPeer(this.#deps, this.#options, peer, this.#now),
+    );
     known.peer = peer;
     return known;
   }

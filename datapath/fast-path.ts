@@ -13,7 +13,6 @@
 import type { HostId, PeerKey } from "../base/host-id.ts";
 import { familyOf, ipValue, isIp, isPrivate, linkLocalIpv6, parseIp, prefixContains, unmapped } from "../base/ip.ts";
 import { event } from "../base/machine.ts";
-import { getOrCreate } from "../base/maps.ts";
 import { type Millis, never } from "../base/time.ts";
 import type { FastPathProbes } from "./datapath-types.ts";
 import { FastPathMacs, fastMacsPerPeerMax } from "./fast-path-macs.ts";
@@ -210,7 +209,7 @@ export class FastPath {
   }
 
   #peerSeen(now: Millis, peer: FastPathPeer): void {
-    const known = getOrCreate(this.#peers, peer.key, () => ({
+    const known = this.#peers.getOrInsertComputed(peer.key, () => ({
       peer,
       address: addressOf(peer),
       busyUntil: now + busyForMs,

@@ -7,7 +7,6 @@ import { type Cidr, cidrContains, cidrSize, type Ipv4 } from "../base/address.ts
 import { toHex } from "../base/bytes.ts";
 import { macPrefixOf } from "../base/derived-mac.ts";
 import type { PeerKey } from "../base/host-id.ts";
-import { getOrCreate } from "../base/maps.ts";
 import { publicIpv4 } from "../base/public-address.ts";
 
 const protocolNumbers = { tcp: 6, udp: 17 } as const;
@@ -56,7 +55,7 @@ export type OwnershipMessage = ReturnType<typeof ownershipMessage>;
 export function ownershipMessage(self: string, ownership: AddressOwnership) {
   const { range, ipv6Prefix } = ownership;
   const indexes = new Map<string, number>();
-  const indexOf = (host: PeerKey) => getOrCreate(indexes, host, () => indexes.size);
+  const indexOf = (host: PeerKey) => indexes.getOrInsertComputed(host, () => indexes.size);
   const blocks = ownership.blocks.map(({ start, end, hosts }) => [start, end - 1, ...hosts.map(indexOf)]);
   const routed = ownership.approvals
     .filter(({ network }) => network.prefixLength >= range.prefixLength && cidrContains(range, network.address))

@@ -10,7 +10,6 @@ import type { PeerKey } from "../base/host-id.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
 import { derived, type Input, Revision } from "../base/input.ts";
 import { jsonIn } from "../base/json/values.ts";
-import { getOrCreate } from "../base/maps.ts";
 import type { RestrictionKind } from "../base/restriction-kinds.ts";
 import type { NameAndValue, SharedValuesView } from "../gossip/shared-values.ts";
 import type { GrantedNetwork } from "../mesh/members/terms.ts";
@@ -132,7 +131,7 @@ export class SharedValue<const Name extends string, Value> {
 
   /** Returns the map through which one router reads and writes the values of this kind. All its features share it. */
   on(deps: SharingDeps): SharedValueMap<Name, Value> {
-    return getOrCreate(this.#maps, deps.watchValues, () => new SharedValueMap(this, deps));
+    return this.#maps.getOrInsertComputed(deps.watchValues, () => new SharedValueMap(this, deps));
   }
 }
 

@@ -21,7 +21,7 @@ import type { PeerKey } from "../base/host-id.ts";
 import { ignoreError } from "../base/ignored-errors.ts";
 import { roundRobin } from "../base/lists.ts";
 import type { DurableState, DurableWrite } from "../base/machine.ts";
-import { getOrCreate, setLatest } from "../base/maps.ts";
+import { setLatest } from "../base/maps.ts";
 import type { Millis } from "../base/time.ts";
 import type { Crypto } from "../crypto/crypto.ts";
 import type { Identity } from "../crypto/identity.ts";
@@ -365,7 +365,7 @@ export class RecordSet<T> {
 
   /** Whether the record's signature is valid. The first call checks it, and charges the author if it is. */
   #verify(record: SignedRecord<T>): boolean {
-    return getOrCreate(this.#signatures, record, () => {
+    return this.#signatures.getOrInsertComputed(record, () => {
       if (!isSigned(this.#deps.crypto, this.#domain, record)) return false;
       // This host's own records are free: after its disk was restored from a backup, the host must get its newer
       // records back from its neighbours at once.

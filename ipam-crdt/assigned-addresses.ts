@@ -16,7 +16,6 @@
 
 import type { Cidr, Ipv4 } from "../base/address.ts";
 import type { DurableState } from "../base/machine.ts";
-import { getOrCreate } from "../base/maps.ts";
 import type { Random } from "../base/random.ts";
 import type { Millis } from "../base/time.ts";
 import { isChoosable } from "./address-checks.ts";
@@ -434,7 +433,7 @@ export class AssignedAddresses {
   #remember(address: Ipv4, allocation: Allocation): void {
     this.#allocated.set(address, allocation);
     this.#allocations = undefined;
-    getOrCreate(this.#byOwner, ownerKey(allocation.owner), () => new Set<Ipv4>()).add(address);
+    this.#byOwner.getOrInsertComputed(ownerKey(allocation.owner), () => new Set<Ipv4>()).add(address);
   }
 
   #quarantine(address: Ipv4, now: Millis, isClaimed: boolean): void {

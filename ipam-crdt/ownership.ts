@@ -18,7 +18,6 @@
 
 import type { PeerKey } from "../base/host-id.ts";
 import { replaceRange } from "../base/lists.ts";
-import { getOrCreate } from "../base/maps.ts";
 import type { Genesis } from "./genesis.ts";
 import {
   firstEndingAfter,
@@ -172,7 +171,7 @@ export function routedRangesByHost(
   const held = new Map([...owned].map(([key, ranges]): [PeerKey, Range[]] => [key, [...ranges]]));
   for (const { start, end, owners } of disputes) {
     const holder = owners.includes(self) ? self : (owners[0] as PeerKey);
-    getOrCreate(held, holder, () => []).push({ start, end });
+    held.getOrInsertComputed(holder, () => []).push({ start, end });
   }
   return new Map([...held].map(([key, ranges]) => [key, mergeRanges(ranges)]));
 }

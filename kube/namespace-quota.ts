@@ -5,7 +5,6 @@
  */
 import { type PodObject, type PolicyObject, policyIdOf } from "../api/policy-types.ts";
 import { abridged } from "../base/lists.ts";
-import { getOrCreate } from "../base/maps.ts";
 import type { Mirror } from "./mirror.ts";
 import { NodeBlocks } from "./node-blocks.ts";
 import type { NodeAddresses } from "./nodes.ts";
@@ -122,7 +121,7 @@ export class PolicyQuota {
   }
 
   #extend(kept: KeptPolicy) {
-    return getOrCreate(this.#extended, kept, () => {
+    return this.#extended.getOrInsertComputed(kept, () => {
       const given = { metadata: kept.metadata, spec: JSON.parse(kept.text) };
       const bytes = policyOverheadBytes + comparisonBytes * this.#blocks.comparisonsFor(given);
       if (bytes > quotaBytes) return { bytes };

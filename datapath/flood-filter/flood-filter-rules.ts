@@ -13,7 +13,6 @@
  */
 
 import { familyOf, type IpFamily, ipFamilies } from "../../base/ip.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { chainsFrom, sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import {
   accept,
@@ -178,6 +177,8 @@ export function floodRules(ports: FloodPorts, known: Known, isDropping: boolean,
       setOf(sessions, known.sessions),
       ...families.flatMap((sets) => [setOf(sets.peers, peersOf(sets.family)), sets.flooded, sets.syns, sets.segments]),
     ],
-    chains: getOrCreate(builtChains, `${numbersOf(ports).join()} ${isDropping}`, () => buildChains(ports, isDropping)),
+    chains: builtChains.getOrInsertComputed(`${numbersOf(ports).join()} ${isDropping}`, () =>
+      buildChains(ports, isDropping),
+    ),
   };
 }

@@ -11,7 +11,6 @@ import { derived, type Input, Revision } from "../../base/input.ts";
 import { familyOf } from "../../base/ip.ts";
 import { abridged, areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { isServerAddress } from "../../base/public-address.ts";
 import type { Millis } from "../../base/time.ts";
 import { type Attachment, sharedContainerId, startsClosed } from "../../host/containers/attachment.ts";
@@ -303,7 +302,7 @@ export class AllowlistEnforcer implements Feature {
       hostAddresses: this.#host.all.get(),
     };
     const checks = lists.map(({ neighbours, ...list }) => {
-      const derive = getOrCreate(this.#derivers, list.entries, () => permissionsOf(list.entries));
+      const derive = this.#derivers.getOrInsertComputed(list.entries, () => permissionsOf(list.entries));
       const unsettled = allowsContainers(list, names) ? names.ranges.get() : [];
       return { list, permissions: { ...derive({ ...sources, neighbours }), unsettled } };
     });
@@ -375,7 +374,7 @@ function restrictedAmong(
 ): ReadonlyMap<string, Restricted> {
   const found = new Map<string, readonly string[]>();
   const neighboursOf = (list: AppliedAllowlist) =>
-    getOrCreate(found, allowlistName(list), () => boundBy(list, all, deps.directory));
+    found.getOrInsertComputed(allowlistName(list), () => boundBy(list, all, deps.directory));
   return new Map(
     Array.from(Map.groupBy(all, visibleContainerId), ([id, rows]) => {
       const lists = deps.lists

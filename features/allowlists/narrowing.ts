@@ -6,7 +6,6 @@ import { allowlistName } from "../../api/allowlists.ts";
 import { type Cidr, cidrContains, parseIpv4 } from "../../base/address.ts";
 import type { Controller } from "../../base/controller.ts";
 import { Revision } from "../../base/input.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { ipProtocols, type TrackedConnection } from "../../host/filter/tracked-connections.ts";
 import { type AppliedAllowlist, formatEntry } from "../containers/allowlist.ts";
@@ -105,7 +104,7 @@ function isNarrower(now: readonly AppliedAllowlist[], before: readonly AppliedAl
 function deniedBy(containers: Containers): (connection: TrackedConnection) => boolean {
   const verdicts = new Map<string, boolean>();
   return ({ protocol, client, dialled, server }) =>
-    getOrCreate(verdicts, `${client.address} ${protocol} ${dialled.address} ${dialled.port}`, () => {
+    verdicts.getOrInsertComputed(`${client.address} ${protocol} ${dialled.address} ${dialled.port}`, () => {
       if (server.address === linkLocalAddress) return false;
       const name = protocolNames[protocol];
       const service = name && { protocol: name, port: dialled.port };

@@ -7,7 +7,6 @@
  * The rules match the address and the port that the container connected to, before destination NAT.
  */
 import { familyOf, type IpFamily, ipFamilies, type Prefix } from "../../base/ip.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
 import { anyBridge, egressBridge } from "../../host/devices/network-devices.ts";
 import {
@@ -103,7 +102,7 @@ const elements = new WeakMap<Permit, Element>();
 
 function elementOf(permit: Permit): Element {
   const { address, port } = permit;
-  return getOrCreate(elements, permit, () => ({ key: port === undefined ? address : [address, port] }));
+  return elements.getOrInsertComputed(permit, () => ({ key: port === undefined ? address : [address, port] }));
 }
 
 /**

@@ -5,7 +5,6 @@ import type { PeerKey } from "../../base/host-id.ts";
 import { derived } from "../../base/input.ts";
 import { ipOf, type Prefix, parsePrefix } from "../../base/ip.ts";
 import { ipv6Of } from "../../base/ipv6.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { isClosed } from "../../host/containers/attachment.ts";
 import { grantsNetwork, networksView } from "../../mesh/members/terms.ts";
 import { type ContainerInterface, type InterfaceFacts, interfaceFacts } from "../decision/interface-facts.ts";
@@ -116,7 +115,7 @@ function confinedLast(entries: readonly DirectoryEntry[], hosts: MeshModel["host
 function holdersIn(entries: readonly DirectoryEntry[], ipv6Prefix: Uint8Array | undefined, deps: Deps): Holders {
   const { container = [], host = [] } = Object.groupBy(entries, ({ kind }) => kind);
   return {
-    endpoints: container.map((entry) => getOrCreate(endpointsByEntry, entry, () => endpointOf(entry, deps))),
+    endpoints: container.map((entry) => endpointsByEntry.getOrInsertComputed(entry, () => endpointOf(entry, deps))),
     hostAddresses: host.flatMap(({ host, network, addresses, outside }) =>
       [...addresses.flatMap((text) => withIpv6(text, ipv6Prefix)), ...outside].map((address) => ({
         host,
@@ -134,7 +133,7 @@ function indexesOf(holders: readonly Holders[]) {
   const byAddress = new Map<string, MeshInterface[]>();
   for (const field of ["addresses", "floating"] as const)
     for (const endpoint of endpoints)
-      for (const address of endpoint[field] ?? []) getOrCreate(byAddress, address, () => []).push(endpoint);
+      for (const address of endpoint[field] ?? []) byAddress.getOrInsertComputed(address, () => []).push(endpoint);
   return {
     byAddress,
     containers: Map.groupBy(endpoints, ({ host, id }) => `${host} ${id}`),

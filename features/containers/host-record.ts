@@ -14,7 +14,6 @@ import { WeaveError } from "../../base/error.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { derived, type Input, PacedRevision, Revision } from "../../base/input.ts";
 import { areSameItems } from "../../base/lists.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { networkOfBridge } from "../../host/devices/network-devices.ts";
 import type { EndpointChange, EndpointsView, FeatureContext } from "../feature.ts";
 import type { EndpointRow } from "./endpoint-row.ts";
@@ -291,7 +290,7 @@ const refusals = new WeakMap<RecordEntry, readonly string[]>();
  */
 function exceededLimitsOf(entries: readonly RecordEntry[]): readonly string[] {
   const reasons = entries.flatMap((entry) =>
-    getOrCreate(refusals, entry, () => {
+    refusals.getOrInsertComputed(entry, () => {
       const refusal = entryRefusal(entry);
       return refusal === undefined ? [] : [refusal.message];
     }),

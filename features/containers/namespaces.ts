@@ -7,7 +7,6 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { BackgroundJobs } from "../../base/background-jobs.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { InterfaceIn } from "../../host/containers/attached-interface.ts";
 import { sandboxOf } from "../../host/containers/attachment.ts";
 import { hostError } from "../../host/error.ts";
@@ -302,14 +301,14 @@ export class Namespaces implements Feature {
     const rows = this.#state === "running" ? this.#rows.all() : [];
     const outdated = rows.filter((row) => owners.some((owner) => this.#isOutdated(owner, this.#sharingWith(row))));
     const visit = async (port: string) => {
-      // Yield once, so that `getOrCreate` has stored this call's promise before the next line deletes it.
+      // Yield once, so that `getOrInsertComputed` has stored this call's promise before the next line deletes it.
       await Promise.resolve();
       this.#queued.delete(port);
       return this.#configure(port);
     };
     const done = Promise.all(
       outdated.map(({ hostInterface: port }) =>
-        getOrCreate(this.#queued, port, () => this.#limited(() => visit(port))),
+        this.#queued.getOrInsertComputed(port, () => this.#limited(() => visit(port))),
       ),
     );
     if (outdated.length > 0) this.visits.add(done);
@@ -328,7 +327,7 @@ export class Namespaces implements Feature {
 
   #note(rows: readonly EndpointRow[], owner: NamespaceOwner, plan: unknown): void {
     for (const { hostInterface: port } of rows)
-      if (this.#rows.get(port) !== undefined) getOrCreate(this.#written, port, () => new Map()).set(owner, plan);
+      if (this.#rows.get(port) !== undefined) this.#written.getOrInsertComputed(port, () => new Map()).set(owner, plan);
   }
 
   /** Returns all rows that share this row's namespace, ordered by port. Empty if the row has no namespace yet. */
@@ -343,7 +342,7 @@ export class Namespaces implements Feature {
     if (this.#index?.of !== all) {
       const rows = new Map<string, EndpointRow[]>();
       for (const listed of all)
-        for (const name of namespaceKeysOf(listed)) getOrCreate(rows, name, () => []).push(listed);
+        for (const name of namespaceKeysOf(listed)) rows.getOrInsertComputed(name, () => []).push(listed);
       this.#index = { of: all, rows };
     }
     const direct = (names: readonly string[]) => names.flatMap((name) => this.#index?.rows.get(name) ?? []);

@@ -12,7 +12,6 @@ import { parseIp } from "../../base/ip.ts";
 import { mapOf, wholeNumber } from "../../base/json/schema.ts";
 import { shown } from "../../base/json/values.ts";
 import { hiddenValue, isLabelKey, isLabelValue, isNamespace } from "../../base/labels.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { isPrintable, printable } from "../../base/printable.ts";
 import { containerIdPattern, isClosed } from "../../host/containers/attachment.ts";
 import { unicastMac } from "../../host/spoofing/allowed-address.ts";
@@ -291,7 +290,7 @@ export function fittingPartOf(entry: RecordEntry): RecordEntry | undefined {
  * and each parent domain of a name. The few that an ordinary container has count for little.
  */
 export function itemsOf(entry: RecordEntry): number {
-  return getOrCreate(itemCounts, entry, () => countItems(entry));
+  return itemCounts.getOrInsertComputed(entry, () => countItems(entry));
 }
 
 const itemCounts = new WeakMap<RecordEntry, number>();
@@ -424,13 +423,13 @@ const texts = new WeakMap<RecordEntry, string>();
 
 /** Returns the entry as JSON, cached for each object. Entries with the same text are equal. */
 export function entryJson(entry: RecordEntry): string {
-  return getOrCreate(texts, entry, () => JSON.stringify(entry));
+  return texts.getOrInsertComputed(entry, () => JSON.stringify(entry));
 }
 
 const sizes = new WeakMap<RecordEntry, number>();
 
 function bytesOf(entry: RecordEntry): number {
-  return getOrCreate(sizes, entry, () => utf8Encode(entryJson(entry)).length);
+  return sizes.getOrInsertComputed(entry, () => utf8Encode(entryJson(entry)).length);
 }
 
 /**

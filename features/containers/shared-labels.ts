@@ -9,7 +9,6 @@ import type { Parsed } from "../../api/schema.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import { mapOf, wholeNumber } from "../../base/json/schema.ts";
 import { hiddenValue } from "../../base/labels.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { containerIdPattern } from "../../host/containers/attachment.ts";
 import { composeProject, composeService } from "../../host/runtimes/container-labels.ts";
 import type { InspectedContainer } from "../../host/runtimes/runtime-container.ts";
@@ -57,7 +56,7 @@ const sizes = new WeakMap<object, number>();
 
 /** Returns the size of an immutable value as JSON, cached for each object. */
 export function jsonBytesOf(value: object): number {
-  return getOrCreate(sizes, value, () => utf8Encode(JSON.stringify(value)).length);
+  return sizes.getOrInsertComputed(value, () => utf8Encode(JSON.stringify(value)).length);
 }
 
 /**

@@ -3,7 +3,6 @@ import type { DecisionProtocol, SenderRequest } from "../../api/decision.ts";
 import { apiError } from "../../api/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { parseAsIpv4 } from "../../base/ipv6.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { RestrictionKind } from "../../base/restriction-kinds.ts";
 import type { Millis } from "../../base/time.ts";
 import { coalesced } from "../../host/serialize.ts";
@@ -130,7 +129,7 @@ export class Decisions implements Feature {
     const readers = new Map(this.#readings().map(({ part, read }) => [part, read]));
     const own = new Map<SnapshotPart, unknown>([[models, this.#contributions().flatMap(({ model }) => model ?? [])]]);
     const snapshot: Snapshot = new Snapshot((part, host = self) =>
-      host === self ? getOrCreate(own, part, () => readers.get(part)?.(snapshot)) : fetched.get(host)?.get(part),
+      host === self ? own.getOrInsertComputed(part, () => readers.get(part)?.(snapshot)) : fetched.get(host)?.get(part),
     );
     return snapshot;
   }

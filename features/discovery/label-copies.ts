@@ -6,7 +6,6 @@ import { isDeepStrictEqual } from "node:util";
 import type { PeerKey } from "../../base/host-id.ts";
 import { type Input, Revision } from "../../base/input.ts";
 import type { DurableWrite } from "../../base/machine.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { jsonBytesOf, type SharedDetails } from "../containers/shared-labels.ts";
 import type { FeatureContext } from "../feature.ts";
 import { readPage, writePage } from "./label-page.ts";
@@ -89,7 +88,7 @@ export class LabelCopies {
   }
 
   #of(host: PeerKey): Map<string, SharedDetails> {
-    return getOrCreate(this.#copies, host, () => new Map());
+    return this.#copies.getOrInsertComputed(host, () => new Map());
   }
 
   #bytesOf(host: PeerKey): number {

@@ -9,7 +9,6 @@ import { parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { derived, type Input, Revision, Variable } from "../../base/input.ts";
 import { areSameItems, compare } from "../../base/lists.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import type { SharedDetails } from "../containers/shared-labels.ts";
 import type { FeatureContext } from "../feature.ts";
@@ -107,7 +106,7 @@ export class DiscoverySelection {
     const wanted = new Map<PeerKey, Map<string, number | undefined>>();
     for (const [network, approvals] of this.#deps.served.get())
       for (const { key } of approvals) {
-        const revisions = getOrCreate(wanted, key, () => new Map());
+        const revisions = wanted.getOrInsertComputed(key, () => new Map());
         for (const { id, sharing } of this.containersOn(key, network))
           if (sharing !== undefined) revisions.set(id, sharing.revision ?? revisions.get(id));
       }
@@ -188,5 +187,5 @@ const portLists = new WeakMap<SharedDetails, readonly ExposedPort[]>();
 function exposedPortsOf(details: SharedDetails): readonly ExposedPort[] {
   const ofProtocol = (protocol: ExposedPort["protocol"]) =>
     details.exposedPorts[protocol].map((port) => ({ port, protocol }));
-  return getOrCreate(portLists, details, () => (["tcp", "udp", "sctp"] as const).flatMap(ofProtocol));
+  return portLists.getOrInsertComputed(details, () => (["tcp", "udp", "sctp"] as const).flatMap(ofProtocol));
 }

@@ -9,7 +9,6 @@ import { parseDomainPattern } from "../../base/domain-pattern.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { type Input, Revision } from "../../base/input.ts";
 import { parseIp } from "../../base/ip.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { Clock, Millis } from "../../base/time.ts";
 import { type Attachment, sharedContainerId } from "../../host/containers/attachment.ts";
 import type { JournalFiles } from "../../host/files/journal-files.ts";
@@ -121,7 +120,7 @@ export class ResolvedNames {
   }
 
   #ensureJournal(identity: string): Journal {
-    return getOrCreate(this.#journals, identity, () => ({ resolutions: new Resolutions(), written: 0 }));
+    return this.#journals.getOrInsertComputed(identity, () => ({ resolutions: new Resolutions(), written: 0 }));
   }
 }
 

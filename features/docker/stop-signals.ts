@@ -3,7 +3,6 @@
  * (features/containers/README.md#stopping-replicas).
  */
 import { constants } from "node:os";
-import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import type { InspectedContainer } from "../../host/runtimes/runtime-container.ts";
 
@@ -32,7 +31,7 @@ export class StopSignals {
 
   /** Records a signal of any kind. `atMs` is the event's time, in milliseconds since the Unix epoch. */
   record(id: string, signal: number, atMs: number): void {
-    const times = getOrCreate(this.#received, id, () => new Map<number, number>());
+    const times = this.#received.getOrInsertComputed(id, () => new Map<number, number>());
     times.set(signal, Math.max(atMs, times.get(signal) ?? 0));
   }
 

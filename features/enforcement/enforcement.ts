@@ -4,7 +4,6 @@ import type { EnforcementView } from "../../api/enforcement.ts";
 import { barrierFailureText } from "../../base/barrier.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { derived, type Input } from "../../base/input.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { type RestrictionKind, restrictionKinds } from "../../base/restriction-kinds.ts";
 import type { Millis } from "../../base/time.ts";
 import { previousKeyOf } from "../../mesh/members/member-records.ts";
@@ -151,7 +150,7 @@ export class Enforcement {
     // A host that is busy with other work, or whose router restarts, keeps the rules that it has confirmed.
     const isUndecided = outcome.state === "pending" && (outcome.cause === undefined || outcome.cause === "silent");
     if (isUndecided && this.isEnforcedBy(host, kind)) return { state: "applied", reasons: [] };
-    getOrCreate(this.#answers, host, () => new Map()).set(kind, answer);
+    this.#answers.getOrInsertComputed(host, () => new Map()).set(kind, answer);
     return outcome;
   }
 }

@@ -2,7 +2,6 @@
  * A table of limited size that its owners share with max-min fairness: when it is full, the owner that uses the most
  * loses an entry. So an owner can use all free room, but cannot take any from an owner that has less. Pure.
  */
-import { getOrCreate } from "../../base/maps.ts";
 
 export interface QuotaClaim {
   readonly owner: string;
@@ -52,7 +51,7 @@ export class FairTable<Value> {
    */
   set(key: string, value: Value, claim: QuotaClaim): readonly Value[] {
     this.delete(key);
-    const share = getOrCreate(this.#shares, claim.owner, () => ({
+    const share = this.#shares.getOrInsertComputed(claim.owner, () => ({
       size: 0,
       minor: new Set<string>(),
       major: new Set<string>(),

@@ -3,7 +3,6 @@
  */
 import type { FlowEndView, FlowView } from "../../api/mesh-map.ts";
 import type { Labels } from "../../api/policy-types.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { composeService } from "../../host/runtimes/container-labels.ts";
 
 export type FlowConnection = Pick<FlowView, "from" | "to" | "protocol" | "port" | "verdict">;
@@ -23,7 +22,7 @@ const services = new WeakMap<Labels, { readonly labels: string; readonly isRepli
  */
 export function flowEndKey({ type, host, name, address, namespace, labels }: FlowEndView): string {
   if (labels === undefined) return JSON.stringify([type, host, name ?? address]);
-  const service = getOrCreate(services, labels, () => {
+  const service = services.getOrInsertComputed(labels, () => {
     const all = Object.entries(labels).toSorted(([a], [b]) => (a < b ? -1 : 1));
     const lasting = all.filter(([key]) => !instanceLabel.test(key));
     return { labels: JSON.stringify(lasting), isReplicated: lasting.length < all.length || composeService in labels };

@@ -9,7 +9,6 @@
  */
 import type { FlowView } from "../../api/mesh-map.ts";
 import { maxOf } from "../../base/lists.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import { forEachInSlices } from "../../host/slices.ts";
 import { FairTable } from "./fair-table.ts";
@@ -194,7 +193,7 @@ export class FlowTable {
       const lastAt = isSpare(counter) ? Math.max(counter.lastAt, readAt) : counter.lastAt;
       const firstAt = packets === 1 ? lastAt : Math.min(lastAt, readAt);
       const grown = { ...counter, packets: packets - earlier.packets, bytes: bytes - earlier.bytes, firstAt, lastAt };
-      getOrCreate(grownByKey, key, () => []).push(grown);
+      grownByKey.getOrInsertComputed(key, () => []).push(grown);
     });
     return { hasClient, hasServer, grownByKey };
   }

@@ -8,7 +8,7 @@ import { type Cidr, cidrContains, formatIpv4, parseIpv4 } from "../../base/addre
 import type { PeerKey } from "../../base/host-id.ts";
 import { isPrivate, linkLocalIpv6, prefixContains } from "../../base/ip.ts";
 import { parseAsIpv4 } from "../../base/ipv6.ts";
-import { getOrCreate, setLatest } from "../../base/maps.ts";
+import { setLatest } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import { isClosed } from "../../host/containers/attachment.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
@@ -218,9 +218,9 @@ export class Holders {
       rows.flatMap((row) => {
         const networks = onSeparate.get(visibleContainerId(row))?.map(({ network }) => network);
         const holder = networks ? { ...this.#holderOfRow(row), networks } : this.#holderOfRow(row);
-        return getOrCreate(this.#addressesByRow, row, () => addressesOf(row)).map(
-          (address) => [address, holder] as const,
-        );
+        return this.#addressesByRow
+          .getOrInsertComputed(row, () => addressesOf(row))
+          .map((address) => [address, holder] as const);
       }),
     );
   }
@@ -239,7 +239,7 @@ export class Holders {
     };
     // Flows are stored, sent to admins and shown in the map, so they get no value that may be secret.
     if (sharesLabels(row)) return withLabels(publicLabelsOf(labels, this.#deps.testedKeys.get()));
-    return getOrCreate(this.#holdersByRow, row, () => withLabels(labels));
+    return this.#holdersByRow.getOrInsertComputed(row, () => withLabels(labels));
   }
 
   #holderOf(entry: DirectoryEntry): Holder {
@@ -247,7 +247,7 @@ export class Holders {
     if (kind === "host") return { id, type: "host", name: hostName, host: hostId };
     const isNear = cluster === undefined || cluster === this.#deps.clusterOf(this.#deps.self);
     const named = { id, type: "container", name: isNear ? name : `${name}@${cluster}`, host: hostId } as const;
-    return { ...named, ...getOrCreate(policyFacts, entry, () => policyFactsOf(entry)) };
+    return { ...named, ...policyFacts.getOrInsertComputed(entry, () => policyFactsOf(entry)) };
   }
 }
 

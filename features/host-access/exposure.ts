@@ -23,7 +23,6 @@ import {
 } from "../../base/address.ts";
 import { BackgroundJobs } from "../../base/background-jobs.ts";
 import { event } from "../../base/machine.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { isPrivateNetwork } from "../../base/public-address.ts";
 import { bridgeOf, defaultNetwork } from "../../host/devices/network-devices.ts";
 import { oneAtATime } from "../../host/serialize.ts";
@@ -246,7 +245,7 @@ export class Exposure {
       if (this.#heldIn(network.number).some((held) => held.address === address.address)) return address;
       if (this.#gateways.get(key) === known) this.#gateways.delete(key);
     }
-    const allocated = getOrCreate(this.#gateways, key, () => this.#allocateGateway(requested, network));
+    const allocated = this.#gateways.getOrInsertComputed(key, () => this.#allocateGateway(requested, network));
     // Do not cache a failure, so that the next caller tries again.
     allocated.catch(() => this.#gateways.delete(key));
     return allocated;

@@ -1,7 +1,6 @@
 /** The answer of `weave status multicast`. Pure. */
 
 import type { MulticastView } from "../../api/multicast.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { FromProcess, NetworkGroups } from "../../datapath/process-messages.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 
@@ -37,7 +36,7 @@ export function multicastView(
 ): MulticastView {
   const rows = new Map<string, ReturnType<typeof emptyRow>>();
   const rowOf = (network: number, group: string) =>
-    getOrCreate(rows, `${network} ${group}`, () => emptyRow(networkName(network), group));
+    rows.getOrInsertComputed(`${network} ${group}`, () => emptyRow(networkName(network), group));
   const unfiltered: MulticastView["unfiltered"][number][] = [];
   for (const { networks, ...host } of hosts) {
     if (networks === undefined) unfiltered.push({ host, network: null });

@@ -14,7 +14,6 @@ import {
   parseIp,
   prefixContains,
 } from "../../base/ip.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { isPublicAddress } from "../../base/public-address.ts";
 import { nameOfHost } from "../containers/dns-name.ts";
 import type { DialledConnection, PacketSender } from "../decision/connection.ts";
@@ -76,7 +75,7 @@ export function queryMaker(
     const asked = { to: address, ...serviceOf(protocol, port), names: namesOf(to) } as const;
     if (from.address === null) {
       const family = familyOf(address);
-      const clients = getOrCreate(visitors, `${family} ${to.isInRange}`, () =>
+      const clients = visitors.getOrInsertComputed(`${family} ${to.isInRange}`, () =>
         visitorsToTry([before, after], to, family),
       );
       const publishers = to.isInRange ? publishedAt(before, asked, [to.name ?? "", ...names.of(to)]) : [];

@@ -6,7 +6,6 @@
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { pushAll } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import { abortSockets, type ContainerSocket, scanSockets } from "../../host/containers/container-sockets.ts";
 import { linkLocalAddress } from "../../host/devices/bridge.ts";
@@ -160,7 +159,7 @@ function forbiddenBy(evaluate: Evaluator): (connection: TrackedConnection) => bo
     if (dialled.port === 53 && dialled.address !== server.address) return false;
     const isDenied = () =>
       evaluate(client.address, server.address, { protocol: "TCP", port: server.port }).verdict === "denied";
-    return getOrCreate(verdicts, `${client.address} ${textOf(server)}`, isDenied);
+    return verdicts.getOrInsertComputed(`${client.address} ${textOf(server)}`, isDenied);
   };
 }
 

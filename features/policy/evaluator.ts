@@ -2,7 +2,6 @@
  * Gives verdicts from a snapshot of the policies and pods, so that the verdicts stay the same after these have changed.
  * `established.ts` uses them to find the connections that the rules in force deny. Users get their verdicts from `decide`.
  */
-import { getOrCreate } from "../../base/maps.ts";
 import type { Cluster } from "./objects/cluster.ts";
 import { type NumberedIp, readIp } from "./objects/ip.ts";
 import type { PodSource } from "./objects/objects.ts";
@@ -28,7 +27,8 @@ export function snapshotOf(cluster: Cluster): DomainSnapshot {
   const byAddress = new Map<string, typeof all>();
   return ({ from, to }) => {
     if (byAddress.size === 0)
-      for (const pod of all) for (const { text } of pod.addresses) getOrCreate(byAddress, text, () => []).push(pod);
+      for (const pod of all)
+        for (const { text } of pod.addresses) byAddress.getOrInsertComputed(text, () => []).push(pod);
     const concerned = new Set([from, to].flatMap(({ text }) => byAddress.get(text) ?? []));
     const pods = new Map(Array.from(concerned, (pod, at) => [String(at), pod]));
     return { appliesToHost, podRanges, egressAddresses, namespaces, podGroups, here, policies, resolved, pods };

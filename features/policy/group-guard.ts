@@ -9,7 +9,6 @@
  * of a whole network that `--allow-address` has granted to it.
  */
 import { familyOf, type IpFamily } from "../../base/ip.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import { sectionOf, setOf, stageChains, type TableSpec } from "../../host/kernel/state.ts";
 import { accept, drop, type Element, match, type NamedSet, type Rule, set } from "../../host/nftables/rules.ts";
@@ -62,7 +61,7 @@ const factsByRow = new WeakMap<Attachment, string>();
 
 /** Returns a cache key of all fields that `groupGuard` and `proxyGuard` read from a row. */
 export function guardedFactsOf(row: GuardedRow): string {
-  return getOrCreate(factsByRow, row, () =>
+  return factsByRow.getOrInsertComputed(row, () =>
     JSON.stringify([row.hostInterface, row.egressInterface?.port, policyAddresses(row), row.allowed, row.published]),
   );
 }
@@ -74,7 +73,7 @@ const elementsByRow = { kubernetes: new WeakMap<Attachment, Elements>(), mesh: n
  * Returns an interface's set elements. They are cached, so that the reconciler can compare them quickly by identity.
  */
 function elementsOf(row: Attachment, isMesh: boolean): Elements {
-  return getOrCreate(elementsByRow[isMesh ? "mesh" : "kubernetes"], row, () => {
+  return elementsByRow[isMesh ? "mesh" : "kubernetes"].getOrInsertComputed(row, () => {
     const { hostInterface, egressInterface } = row;
     const portOf = (text: string) =>
       egressInterface && egressAddressesOf(row).includes(text) ? egressInterface.port : hostInterface;

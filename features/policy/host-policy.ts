@@ -20,7 +20,6 @@ import { BackgroundJobs } from "../../base/background-jobs.ts";
 import { derived, type Input } from "../../base/input.ts";
 import { areSameItems } from "../../base/lists.ts";
 import { event } from "../../base/machine.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Attachment } from "../../host/containers/attachment.ts";
 import { everyMsWhile, type Task } from "../../host/system/periodic.ts";
@@ -523,7 +522,7 @@ export class HostPolicy {
     return (from, to, service) => {
       const decision = first(from, to, service);
       if (decision.verdict !== "denied") return decision;
-      return getOrCreate(latest, this.#meshRules.snapshot, () => this.#evaluate())(from, to, service);
+      return latest.getOrInsertComputed(this.#meshRules.snapshot, () => this.#evaluate())(from, to, service);
     };
   }
 

@@ -5,7 +5,6 @@
 import type { PeerKey } from "../../base/host-id.ts";
 import { type IpRange, rangeOf } from "../../base/ip.ts";
 import { formatIpv6Prefix } from "../../base/ipv6.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { printable } from "../../base/printable.ts";
 import type { AddressUsers } from "../../ipam-crdt/address-users.ts";
 import type { FeatureContext, MeshRevisions } from "../feature.ts";
@@ -91,10 +90,9 @@ function rangesByHost({ blocks, ipv6Prefix }: AddressUsers): ReadonlyMap<PeerKey
     const first = BigInt(start);
     const last = BigInt(end - 1);
     for (const host of hosts)
-      getOrCreate(ranges, host, () => []).push(
-        { family: "IPv4", first, last },
-        { family: "IPv6", first: ipv6Base + first, last: ipv6Base + last },
-      );
+      ranges
+        .getOrInsertComputed(host, () => [])
+        .push({ family: "IPv4", first, last }, { family: "IPv6", first: ipv6Base + first, last: ipv6Base + last });
   }
   return ranges;
 }

@@ -1,7 +1,6 @@
 /** A container's interface on this host's bridge, as policies see it. */
 
 import { linkLocalOfMac } from "../../base/ipv6.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { Attachment, EgressInterface } from "../../host/containers/attachment.ts";
 import { addressesOn, floatingOn } from "../containers/endpoint-row.ts";
 
@@ -13,7 +12,11 @@ const formatted = new WeakMap<Attachment | EgressInterface, readonly string[]>()
  * mesh can reach, although that address does not identify the container as a peer (`Pod.peerAddresses`).
  */
 export function policyAddresses(row: Attachment): readonly string[] {
-  return getOrCreate(formatted, row, () => [...addressesOn(row), linkLocalOfMac(row.mac), ...egressAddressesOf(row)]);
+  return formatted.getOrInsertComputed(row, () => [
+    ...addressesOn(row),
+    linkLocalOfMac(row.mac),
+    ...egressAddressesOf(row),
+  ]);
 }
 
 /**
@@ -22,7 +25,7 @@ export function policyAddresses(row: Attachment): readonly string[] {
  */
 export function egressAddressesOf({ egressInterface }: Attachment): readonly string[] {
   if (egressInterface === undefined) return [];
-  return getOrCreate(formatted, egressInterface, () => [
+  return formatted.getOrInsertComputed(egressInterface, () => [
     ...egressInterface.addresses,
     linkLocalOfMac(egressInterface.mac),
   ]);

@@ -5,7 +5,6 @@
 import { isWildcard, matchesDomain } from "../../base/domain-pattern.ts";
 import type { Input } from "../../base/input.ts";
 import type { Ip } from "../../base/ip.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { Clock, Millis } from "../../base/time.ts";
 import type { DirectoryView } from "../containers/directory.ts";
 import { type EndpointRow, visibleContainerId } from "../containers/endpoint-row.ts";
@@ -92,8 +91,8 @@ export class ResolvedAddresses {
     const next = this.#inMesh(restricted);
     for (const row of restricted) {
       const all = this.#deps.responses.resolvedNames.of(row).all();
-      const counted = getOrCreate(this.#counted, all, () => {
-        const fresh = all.filter((named) => getOrCreate(this.#counts, named, () => this.#isCounted(named)));
+      const counted = this.#counted.getOrInsertComputed(all, () => {
+        const fresh = all.filter((named) => this.#counts.getOrInsertComputed(named, () => this.#isCounted(named)));
         return this.#reused(policyAddresses(row)[0] ?? "", fresh);
       });
       for (const address of counted.length > 0 ? policyAddresses(row) : [])
@@ -123,7 +122,7 @@ export class ResolvedAddresses {
     const byNetworks = new Map<string, readonly NamedAddress[]>();
     const add = (interfaces: readonly Interface[], clients: readonly string[]) => {
       const key = interfaces.map(({ network, priority }) => `${network} ${priority}`).join();
-      const named = getOrCreate(byNetworks, key, () =>
+      const named = byNetworks.getOrInsertComputed(key, () =>
         this.#meshNames.flatMap((name) =>
           responses.replicasOf(name, interfaces).map((address) => ({ name, address: address as Ip, isInMesh: true })),
         ),

@@ -1,6 +1,5 @@
 /** Finds the containers of all hosts that the selectors of policies match, for `weave policy ls` and `show`. Pure. */
 import type { SelectionView } from "../../api/policy.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { PolicyDeps } from "./deps.ts";
 import { uidOf } from "./mesh-objects.ts";
 import type { Cluster } from "./objects/cluster.ts";
@@ -51,7 +50,7 @@ export function selectionFinder({ namespaces }: Cluster, pods: readonly (readonl
     };
   };
   return (peer: PodPeer, hasNames: boolean): SelectionView => {
-    const view = getOrCreate(known, peer.text, () => count(peer));
+    const view = known.getOrInsertComputed(peer.text, () => count(peer));
     if (!hasNames) return view;
     const containers = matching(peer)
       .flatMap(({ all }) => all)

@@ -5,7 +5,6 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { areSameItems } from "../../base/lists.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { Compiled } from "./compiler/compile.ts";
 import type { PolicySubject } from "./compiler/subjects.ts";
@@ -95,7 +94,8 @@ function versionOf(
     const found = new Map<string, PolicySubject>();
     // As in the kernel's rules, the first subject with an address decides.
     for (const subject of all)
-      for (const { text } of subject.pod.addresses) if (refusing.has(text)) getOrCreate(found, text, () => subject);
+      for (const { text } of subject.pod.addresses)
+        if (refusing.has(text)) found.getOrInsertComputed(text, () => subject);
     return found;
   };
   const { policies, namespaces, here, resolved } = cluster;
@@ -180,7 +180,7 @@ function peerComparison(before: Version, after: Version): (rule: PolicyRule) => 
     return (action !== "Deny" && !earlier.isSubsetOf(later)) || (action !== "Accept" && !later.isSubsetOf(earlier));
   };
   const results = new Map<PolicyRule, boolean>();
-  return (rule) => gone.length + come.length > 0 && getOrCreate(results, rule, () => isStricter(rule));
+  return (rule) => gone.length + come.length > 0 && results.getOrInsertComputed(rule, () => isStricter(rule));
 }
 
 function peerAddressesOf(pods: readonly Pod[]): ReadonlySet<string> {

@@ -6,7 +6,6 @@ import { parseIpv4 } from "../../base/address.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { isIp } from "../../base/ip.ts";
 import { wholeNumber } from "../../base/json/schema.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { SharedValuesView } from "../../gossip/shared-values.ts";
 import { defaultNetworkName, numberOf } from "../networks/network.ts";
 import { SharedValue, validItems } from "../shared-value.ts";
@@ -110,7 +109,7 @@ export function publishersIn(
     const key = publishApprovals.keyOf(name);
     if (key === undefined || publishApprovals.read(value) === undefined) continue;
     const [network = ""] = key.id.split("/");
-    getOrCreate(networks, key.host, () => new Set()).add(numberOf(network));
+    networks.getOrInsertComputed(key.host, () => new Set()).add(numberOf(network));
   }
   return [...networks].flatMap(([host, numbers]) => Array.from(numbers, (network) => ({ host, network })));
 }

@@ -8,7 +8,6 @@ import { type Cidr, cidrContains, cidrSize, formatCidr, formatIpv4, parseIpv4 } 
 import { utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { jsonIn } from "../../base/json/values.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { recordTag } from "../../host/containers/attachment.ts";
 import type { FeatureContext } from "../feature.ts";
 
@@ -170,6 +169,6 @@ class Pool {
   }
 
   #of(host: PeerKey): Set<Allocation> {
-    return getOrCreate(this.#byHost, host, () => new Set());
+    return this.#byHost.getOrInsertComputed(host, () => new Set());
   }
 }

@@ -3,7 +3,6 @@
  * (features/services/README.md#dns).
  */
 import { fallBackTo } from "../../base/ignored-errors.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { Clock, Millis } from "../../base/time.ts";
 import type { EndpointRow } from "../containers/endpoint-row.ts";
 import type { EndpointsView } from "../feature.ts";
@@ -55,7 +54,9 @@ export class ServiceClients {
 
   /** Brings the rules of this port's namespace up to date, and finds out whether a DNS server runs there. */
   prepare(port: string): Promise<void> {
-    return getOrCreate(this.#preparing, port, () => this.#prepare(port).finally(() => this.#preparing.delete(port)));
+    return this.#preparing.getOrInsertComputed(port, () =>
+      this.#prepare(port).finally(() => this.#preparing.delete(port)),
+    );
   }
 
   async #prepare(port: string): Promise<void> {
@@ -72,7 +73,7 @@ export class ServiceClients {
   /** Records that the container with this port has received the address. */
   noteHolder(port: string, address: string): void {
     const identity = this.#deps.endpoints.get(port)?.inside?.identity;
-    if (identity !== undefined) getOrCreate(this.#holders, address, () => new Set()).add(identity);
+    if (identity !== undefined) this.#holders.getOrInsertComputed(address, () => new Set()).add(identity);
   }
 
   /** Whether a running container may have received the address. O(containers) unless it has no holder left. */

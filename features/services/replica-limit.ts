@@ -4,7 +4,6 @@
  * address, which would take seconds each time.
  */
 import type { PeerKey } from "../../base/host-id.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { NameRecord } from "../dns/name-index.ts";
 import { type ServiceName, serviceKey } from "./addresses.ts";
 import type { ServiceIndex } from "./service-table.ts";
@@ -32,7 +31,7 @@ export function withinReplicaLimit(
   const withTooManyLabels = hostsOverLimit([labelled]);
   const winners = new Map<string, readonly NameRecord[]>();
   const winnersOf = (name: string, network: number) =>
-    getOrCreate(winners, serviceKey({ name, network }), () => index.winnersOf(name, network));
+    winners.getOrInsertComputed(serviceKey({ name, network }), () => index.winnersOf(name, network));
   const counted = labelled.filter(({ host }) => !withTooManyLabels.has(host));
   for (const { name, network } of [...counted, ...allocated]) winnersOf(name, network);
   const own = new Set([...winners.values()].flatMap(ofLabellingHosts));

@@ -1,6 +1,5 @@
 /** The table of services: each service's address on this host, and the replicas to which that address leads. */
 import { familyOf } from "../../base/ip.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { type NameIndex, type NameRecord, type ReplicaState, replicaStateOf } from "../dns/name-index.ts";
 import { type Allocation, type Declared, type ServiceName, serviceKey } from "./addresses.ts";
 
@@ -53,7 +52,7 @@ export class ServiceTable {
       this.#byReplica = new Map();
       for (const service of this.all.filter(({ isRetired }) => !isRetired))
         for (const own of new Set(service.replicas.flatMap(({ addresses }) => addresses)))
-          getOrCreate(this.#byReplica, own, () => []).push(service);
+          this.#byReplica.getOrInsertComputed(own, () => []).push(service);
     }
     return this.#byReplica.get(address) ?? [];
   }

@@ -2,7 +2,6 @@
 import type { ReplicaView, ServiceView } from "../../api/services.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import { abridged } from "../../base/lists.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { gauge, type Metric } from "../../base/metric.ts";
 import type { DirectoryView } from "../containers/directory.ts";
 import { withoutDomain } from "../dns/answer.ts";
@@ -25,7 +24,7 @@ export function serviceViewsOf(table: ServiceTable, deps: ServiceViewDeps): read
   const namesByHost = new Map<PeerKey, ReadonlyMap<string, string>>();
   const replicaView = (replica: NameRecord): ReplicaView => {
     const { id = "", name = "" } = deps.host(replica.host) ?? {};
-    const names = getOrCreate(namesByHost, replica.host, () => containerNamesOn(replica.host, deps));
+    const names = namesByHost.getOrInsertComputed(replica.host, () => containerNamesOn(replica.host, deps));
     return {
       id: replica.owner,
       container: names.get(replica.owner) ?? replica.owner,

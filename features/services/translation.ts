@@ -7,7 +7,6 @@ import { type Cidr, cidrContains, formatCidr, parseIpv4 } from "../../base/addre
 import type { Controller } from "../../base/controller.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import { Revision } from "../../base/input.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { serviceRouteMetric } from "../../host/containers/service-rules.ts";
 import { ipProtocols } from "../../host/filter/tracked-connections.ts";
 import type { KernelState, TableSpec } from "../../host/kernel/state.ts";
@@ -125,7 +124,7 @@ export class ServiceTranslation implements NamespaceOwner<Plan> {
     return {
       arrived: rows.flatMap(({ inside, hostInterface }) => (inside ? hostInterface : [])),
       networks,
-      firstTurn: getOrCreate(this.#firstTurns, (rows[0] as EndpointRow).hostInterface, () =>
+      firstTurn: this.#firstTurns.getOrInsertComputed((rows[0] as EndpointRow).hostInterface, () =>
         this.#deps.random.uint32(),
       ),
       losses: rows.reduce((sum, { hostInterface }) => sum + (this.#losses.get(hostInterface) ?? 0), 0),

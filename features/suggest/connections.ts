@@ -5,7 +5,6 @@
 import type { FlowEndView, FlowRecordView, RecordedFlowView } from "../../api/mesh-map.ts";
 import type { Protocol } from "../../api/policy-types.ts";
 import { type Prefix, parsePrefix, prefixContains } from "../../base/ip.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { ProtocolPort } from "../policy/verdict.ts";
 import { serviceLabelsOf } from "./services.ts";
 
@@ -99,9 +98,9 @@ function merge(
   const ends = new Map<string, readonly [ObservedEnd, number]>();
   const numbers = new Map<string, number>();
   const numbered = (view: FlowEndView) =>
-    getOrCreate(ends, JSON.stringify(view), () => {
+    ends.getOrInsertComputed(JSON.stringify(view), () => {
       const end = endOf(view);
-      return [end, getOrCreate(numbers, keyOf(end), () => numbers.size)] as const;
+      return [end, numbers.getOrInsertComputed(keyOf(end), () => numbers.size)] as const;
     });
   const distinct = new Map<string, ObservedConnection>();
   for (const flow of records.flatMap(({ flows }) => flows)) {

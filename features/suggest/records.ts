@@ -1,7 +1,6 @@
 /** Reads the recorded connections of all hosts, with the running containers and the names that describe their ends. */
 import type { FlowRecordsView } from "../../api/mesh-map.ts";
 import { pushAll } from "../../base/lists.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { DirectoryEntry, DirectoryView } from "../containers/directory.ts";
 import { buildPodObject, isContainer, uidOf } from "../policy/mesh-objects.ts";
 import { connectionsIn, lookupsIn, type RunningContainer, type SuggestionFacts } from "./connections.ts";
@@ -74,14 +73,14 @@ function givenNamesOf(
     const outside = confinedHosts.has(entry.hostId) ? [] : entry.outside;
     for (const address of [...entry.addresses, ...outside])
       pushAll(
-        getOrCreate(names, address, () => []),
+        names.getOrInsertComputed(address, () => []),
         shortNamesOf(entry, domain),
       );
   }
   for (const record of routeNames())
     for (const address of record.addresses)
       pushAll(
-        getOrCreate(names, address, () => []),
+        names.getOrInsertComputed(address, () => []),
         shortNamesOf({ names: [record] }, domain),
       );
   return names;

@@ -7,7 +7,6 @@ import type { LabelSelector, Labels } from "../../api/policy-types.ts";
 import { hashOf } from "../../base/bytes.ts";
 import { isLabelValue, isNamespace } from "../../base/labels.ts";
 import { compare } from "../../base/lists.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { composeProject, composeService } from "../../host/runtimes/container-labels.ts";
 import { hostLabelKey } from "../policy/objects/owner-labels.ts";
 
@@ -76,7 +75,7 @@ export function recordedCluster({ cluster, namespaceLabels }: FlowEndView): stri
 
 /** Returns each distinct set of labels that a service's containers have. */
 export function distinctLabelsOf({ members }: Workload): readonly Labels[] {
-  return getOrCreate(distinctLabels, members, () => [
+  return distinctLabels.getOrInsertComputed(members, () => [
     ...new Map(members.map(({ labels = {} }) => [JSON.stringify(labels), labels])).values(),
   ]);
 }
@@ -105,7 +104,7 @@ export function workloadsOf(
     // No selector can name a host that has no name.
     if (confinedHost === "") continue;
     const key = JSON.stringify([cluster, confinedHost, namespace, identity]);
-    const group = getOrCreate(groups, key, () => ({ cluster, confinedHost, namespace, identity, members: [] }));
+    const group = groups.getOrInsertComputed(key, () => ({ cluster, confinedHost, namespace, identity, members: [] }));
     if (!end.isUnverified) group.members.push(end);
     groupOf.set(end, group);
   }
@@ -162,7 +161,8 @@ function describe(groups: readonly Group[]): readonly (readonly [Group, Workload
   const byLabel = new Map<string, Set<Group>>();
   for (const group of groups)
     for (const { labels = {} } of group.members)
-      for (const label of Object.entries(labels)) getOrCreate(byLabel, label.join("="), () => new Set()).add(group);
+      for (const label of Object.entries(labels))
+        byLabel.getOrInsertComputed(label.join("="), () => new Set()).add(group);
   const matchedBy = (labels: Labels): ReadonlySet<Group> =>
     Object.entries(labels)
       .map((label) => byLabel.get(label.join("=")) ?? new Set<Group>())

@@ -8,7 +8,6 @@ import type { FlowEndView } from "../../api/mesh-map.ts";
 import type { OmittedConnectionView, PolicySuggestionView, SuggestedServiceView } from "../../api/policy-suggestion.ts";
 import { policyIdOf } from "../../api/policy-types.ts";
 import { compare, pushAll } from "../../base/lists.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { resolverPort } from "../policy/compiler/frame.ts";
 import { type Direction, selectsPod } from "../policy/objects/policy.ts";
 import { buildNamespaceObject } from "../policy/objects/read-objects.ts";
@@ -169,7 +168,7 @@ function permissionsOf(subject: Workload, fit: FittedSubject, uses: readonly Use
     if (bytes + cost > bytesMax || permitted.size + added.length > peersMax) return "too-many";
     for (const part of limited.peers)
       pushAll(
-        getOrCreate(permitted, keyOf(part), () => ({ peer: part, services: [] })).services,
+        permitted.getOrInsertComputed(keyOf(part), () => ({ peer: part, services: [] })).services,
         withRetries(service, subject),
       );
     bytes += cost;
@@ -179,7 +178,7 @@ function permissionsOf(subject: Workload, fit: FittedSubject, uses: readonly Use
     const { protocol, port, outcome } = connection;
     const key = `${keyOf(peer)} ${protocol} ${port}`;
     const omit = (reason: OmittedConnectionView["reason"]) =>
-      getOrCreate(omitted, key, () => ({ direction, peer: peer.text, protocol, port, reason }));
+      omitted.getOrInsertComputed(key, () => ({ direction, peer: peer.text, protocol, port, reason }));
     const service = policyPortOf(connection);
     if (granted.has(key)) continue;
     if (outcome !== "answered") omit(outcome);

@@ -13,7 +13,6 @@ import { WeaveError } from "../../base/error.ts";
 import { ignoreError } from "../../base/ignored-errors.ts";
 import type { Input } from "../../base/input.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import { KeptSysctls } from "../devices/sysctl.ts";
 import { RefusedPrograms } from "../filter/gate.ts";
@@ -155,8 +154,7 @@ export class Reconciler implements Kernel, Activity {
 
   async set(name: string, wanted: KernelState): Promise<void> {
     if (this.#isClosed) throw new WeaveError("API_ROUTER_ENDING", "the router is shutting down");
-    const owner = getOrCreate(
-      this.#owners,
+    const owner = this.#owners.getOrInsertComputed(
       name,
       () => new Owner(this, this.#platform.createRouting(name, this.netns, this.sysctls)),
     );

@@ -11,7 +11,7 @@
  * sections in force until their owners declare them again.
  */
 import { hash } from "node:crypto";
-import { getOrCreate, setLatest } from "../../base/maps.ts";
+import { setLatest } from "../../base/maps.ts";
 import { commit } from "../nftables/kernel.ts";
 import { type ListedChain, listAllCounters, listChains, listSets } from "../nftables/listing.ts";
 import { accept, dropCounter, isLoopbackInterface, jump, type Rule, type Statement } from "../nftables/rules.ts";
@@ -49,7 +49,7 @@ export class SharedTable {
    * @throws HOST_NFTABLES_REFUSED, in which case no rule has changed
    */
   write(section: TableSpec, present: TableSpec | undefined): Promise<void> {
-    const asRegular = (spec: TableSpec) => getOrCreate(regularSections, spec, () => asRegularChains(spec));
+    const asRegular = (spec: TableSpec) => regularSections.getOrInsertComputed(spec, () => asRegularChains(spec));
     const wanted = asRegular(section);
     const known = present && asRegular(present);
     return this.#serialize(async () => {
@@ -252,7 +252,7 @@ const digests = new WeakMap<TableSpec, string>();
  * Empty if the chain is not needed.
  */
 function rulesOf(chain: BaseChain, entries: Entries): readonly Rule[] {
-  const known = getOrCreate(derivedByEntries, entries, () => {
+  const known = derivedByEntries.getOrInsertComputed(entries, () => {
     const key = Array.from(entries, ([name, section]) => `${name} ${section && digestOf(section)}`)
       .sort()
       .join();
@@ -260,12 +260,12 @@ function rulesOf(chain: BaseChain, entries: Entries): readonly Rule[] {
     setLatest(derivedRules, key, derived, derivedMax);
     return derived;
   });
-  return getOrCreate(known, chain, () => deriveRules(chain, entries));
+  return known.getOrInsertComputed(chain, () => deriveRules(chain, entries));
 }
 
 /** Returns a cache key for a section: a hash of all the fields that `deriveRules` reads. */
 function digestOf(section: TableSpec): string {
-  return getOrCreate(digests, section, () => {
+  return digests.getOrInsertComputed(section, () => {
     const counted = section.sets?.flatMap(({ name, hasCounters }) => (hasCounters ? name : []));
     return hash("sha256", section.chains.map(comparableText).join() + JSON.stringify([counted, section.commonPackets]));
   });
@@ -341,6 +341,6 @@ function asRegularChains(section: TableSpec): TableSpec {
   };
   return {
     ...section,
-    chains: section.chains.map((chain) => getOrCreate(regularChains, chain, () => asRegular(chain))),
+    chains: section.chains.map((chain) => regularChains.getOrInsertComputed(chain, () => asRegular(chain))),
   };
 }

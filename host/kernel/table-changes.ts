@@ -1,6 +1,5 @@
 /** Computes the nftables commands that turn a table, or a section of a shared table, into its declared contents. */
 import { areSameItems } from "../../base/lists.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { Element } from "../nftables/rules.ts";
 import type { Transaction } from "../nftables/transaction.ts";
 import type { SetSpec, TableSpec } from "./state.ts";
@@ -72,7 +71,7 @@ function changeElements(to: Transaction, set: SetSpec, present: readonly Element
 const texts = new WeakMap<object, string>();
 
 export function comparableText(value: object): string {
-  return getOrCreate(texts, value, () => JSON.stringify(value));
+  return texts.getOrInsertComputed(value, () => JSON.stringify(value));
 }
 
 export const isSame = (a: object, b: object | undefined) =>

@@ -4,7 +4,6 @@
  * transaction, which keeps counters and the sets that packets fill.
  */
 
-import { getOrCreate } from "../../base/maps.ts";
 import { commit, commitBy } from "../nftables/kernel.ts";
 import { hasTable, listChains, listSets, listTables } from "../nftables/listing.ts";
 import { type Table, Transaction } from "../nftables/transaction.ts";
@@ -35,7 +34,7 @@ export class TableWriter {
     if (wanted.ownerSocket !== undefined) return commitBy(wanted.ownerSocket, ownedTable(wanted));
     if (wanted.section === undefined) return writeWholeTable(wanted, known, this.#netns);
     const family = wanted.family as SharedFamily;
-    return getOrCreate(this.#shared, family, () => new SharedTable(family, this.#netns)).write(wanted, known);
+    return this.#shared.getOrInsertComputed(family, () => new SharedTable(family, this.#netns)).write(wanted, known);
   }
 }
 

@@ -194,12 +194,12 @@ void configureOutside(Netlink &host, const Words &words, unsigned outside, unsig
   link.add(IFLA_MASTER, bridge);
   check("put it on the bridge", host.send(link));
   const std::string settings = "net/ipv6/conf/" + wordOf(words, "outside");
-  if (words.count("withoutIpv6") == 0) writeSetting(settings + "/disable_ipv6=1");
-  if (words.count("withoutIpv6") == 0) writeSetting(settings + "/accept_ra=0");
+  if (!words.contains("withoutIpv6")) writeSetting(settings + "/disable_ipv6=1");
+  if (!words.contains("withoutIpv6")) writeSetting(settings + "/accept_ra=0");
   Message port(RTM_NEWLINK, 0, linkOf(outside, IFF_UP | IFF_NOARP));
   port.nest(IFLA_LINKINFO, [&](Message &info) {
     info.add(IFLA_INFO_SLAVE_KIND, "bridge", 6).nest(IFLA_INFO_SLAVE_DATA, [&](Message &data) {
-      data.addByte(IFLA_BRPORT_LEARNING, words.count("learns") > 0).addByte(IFLA_BRPORT_MODE, wordOf(words, "hairpin") == "1");
+      data.addByte(IFLA_BRPORT_LEARNING, words.contains("learns")).addByte(IFLA_BRPORT_MODE, wordOf(words, "hairpin") == "1");
     });
   });
   check("configure the port", host.send(port));
@@ -268,8 +268,8 @@ struct Guarded {
  */
 Guarded guardContainer(Netlink &host, const Words &words, unsigned outside, const Programs &programs) {
   const auto add = [&](const TrafficProgram &program, Direction direction) {
-    if (words.count("shaped") > 0) return program.attachByTcx(outside, direction);
-    return (words.count("chained") > 0 && program.attachByTcx(outside, direction)) ||
+    if (words.contains("shaped")) return program.attachByTcx(outside, direction);
+    return (words.contains("chained") && program.attachByTcx(outside, direction)) ||
            program.attachByFilter(host, outside, direction);
   };
   const bool hasChecksumGuard = add(programs.containerIngress(), Direction::ingress);
@@ -414,13 +414,13 @@ void attach(const Words &words, const Programs &programs) {
   const unsigned bridge = if_nametoindex(wordOf(words, "bridge").c_str());
   check("find the bridge", bridge == 0 ? ENODEV : 0);
   const uint32_t gso = gsoMaxSizeOf(host, bridge);
-  const bool isNew = words.count("make") > 0;
+  const bool isNew = words.contains("make");
   if (isNew) makePair(host, words, netns);
   const unsigned outside = if_nametoindex(wordOf(words, "outside").c_str());
   const Guarded guarded = isNew ? guardContainer(host, words, outside, programs) : Guarded{true, true};
   if (isNew) configureOutside(host, words, outside, bridge, gso);
   pinMac(host, words, outside);
-  if (words.count("waits") > 0) {
+  if (words.contains("waits")) {
     if (!guarded.hasChecksumGuard) endChecksumOffload(wordOf(words, "inside"));
     Message waiting(RTM_NEWLINK, 0, linkOf(if_nametoindex(wordOf(words, "inside").c_str())));
     check("set the largest super-frame", host.send(waiting.add(IFLA_GSO_MAX_SIZE, gso)));
@@ -473,8 +473,8 @@ int main() {
         continue;
       }
       id = wordOf(words, "id");
-      const bool needsChecksumGuard = words.count("make") > 0 || wordOf(words, "ingress") == "containerIngress";
-      if (words.count("remove") == 0 && !programs.prepare(needsChecksumGuard)) {
+      const bool needsChecksumGuard = words.contains("make") || wordOf(words, "ingress") == "containerIngress";
+      if (!words.contains("remove") && !programs.prepare(needsChecksumGuard)) {
         answer("failed load the BPF programs: weave-bpf ended without a reply. Install weave again");
         words.clear();
         continue;
@@ -482,11 +482,11 @@ int main() {
       const pid_t child = fork();
       if (child == 0) {
         alarm(kSecondsMax);
-        if (words.count("remove") > 0)
+        if (words.contains("remove"))
           remove(words);
-        else if (words.count("gate") > 0)
+        else if (words.contains("gate"))
           gate(words, programs);
-        else if (words.count("drops") > 0)
+        else if (words.contains("drops"))
           answerDrops(programs);
         else
           attach(words, programs);

@@ -144,7 +144,7 @@ void appendWanted(const char *bytes, ssize_t length, const std::vector<std::stri
     const auto isIn = [reply](const std::string &part) {
       return memmem(reply, reply->nlmsg_len, part.data(), part.size()) != nullptr;
     };
-    if (wanted.empty() || reply->nlmsg_type < NLMSG_MIN_TYPE || std::any_of(wanted.begin(), wanted.end(), isIn))
+    if (wanted.empty() || reply->nlmsg_type < NLMSG_MIN_TYPE || std::ranges::any_of(wanted, isIn))
       answer.append(reinterpret_cast<const char *>(reply), NLMSG_ALIGN(reply->nlmsg_len));
   }
 }

@@ -23,7 +23,6 @@
 import { type Cidr, cidrSize, formatIpv4, networkOf, parseAddressWithPrefix } from "../../base/address.ts";
 import { familyOf, type IpFamily, parseIp } from "../../base/ip.ts";
 import { linkLocalOfMac } from "../../base/ipv6.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { Attachment, EgressInterface } from "../containers/attachment.ts";
 import type { Kernel } from "../kernel/state.ts";
 import { listElements } from "../nftables/listing.ts";
@@ -141,7 +140,7 @@ function elementsOfEgressInterface(egressInterface: EgressInterface): PortElemen
   const { port, mac, addresses } = egressInterface;
   const ipv6 = addresses.filter((address) => familyOf(address) === "IPv6");
   const ipv4 = addresses.flatMap((address) => parseAddressWithPrefix(`${address}/32`) ?? []);
-  return getOrCreate(elementsByEgressInterface, egressInterface, () =>
+  return elementsByEgressInterface.getOrInsertComputed(egressInterface, () =>
     elementsOf(port, { mac, addresses: ipv4, ipv6, allowed: [] }),
   );
 }

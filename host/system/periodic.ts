@@ -6,7 +6,6 @@
 import { WeaveError } from "../../base/error.ts";
 import { derived, type Input } from "../../base/input.ts";
 import { type EventOutput, event } from "../../base/machine.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { type Clock, type Millis, never } from "../../base/time.ts";
 
 export interface Task {
@@ -48,7 +47,7 @@ export function startTasks(tasks: readonly Task[], { clock, report }: TaskDeps, 
     const now = clock.now();
     const spacingMs = pauseMs < idleMs ? 1_000 : idleMs;
     const at = Math.round((now + pauseMs) / spacingMs) * spacingMs;
-    const runs = getOrCreate(due, at, () => {
+    const runs = due.getOrInsertComputed(at, () => {
       clock.after(Math.ceil(at - now), () => {
         due.delete(at);
         for (const one of runs) one();

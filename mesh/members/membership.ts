@@ -9,7 +9,6 @@
 
 import type { PeerKey } from "../../base/host-id.ts";
 import { maxOf } from "../../base/lists.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { SignedRecord } from "../../gossip/record-set.ts";
 import { type FloorStatement, hasForgettableTerms, isForgettable, voids } from "./floor.ts";
@@ -129,7 +128,7 @@ export class Membership {
   standingOf(peer: PeerKey): Standing {
     // Outsiders can make us look up any number of keys, so do not cache unknown ones.
     if (!this.wasMember(peer)) return unknown;
-    return getOrCreate(this.#standings, peer, () => this.#findStanding(peer));
+    return this.#standings.getOrInsertComputed(peer, () => this.#findStanding(peer));
   }
 
   /**

@@ -7,7 +7,6 @@ import * as v from "valibot";
 import { decodeSafely } from "../../base/bytes.ts";
 import { members as wire } from "../../base/generated/members.js";
 import type { DurableState, DurableWrite } from "../../base/machine.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { encodeAs } from "../../base/wire-fields.ts";
 import { type GrantedNetwork, noTerms, strictestOf, type Terms, termsField, termsOut } from "./terms.ts";
 
@@ -36,7 +35,7 @@ export class NetworkLimit {
     const limit = this.#networks;
     if (limit === undefined) return signed;
     // The limit comes first, so that a network keeps the number that it had when the host agreed to it.
-    return getOrCreate(this.#applied, signed, () => strictestOf([{ ...noTerms, networks: limit }, signed]));
+    return this.#applied.getOrInsertComputed(signed, () => strictestOf([{ ...noTerms, networks: limit }, signed]));
   }
 
   /** Returns the limit extended by `more`, which replace networks of the same name. Undefined means all networks. */

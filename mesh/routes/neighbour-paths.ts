@@ -15,7 +15,6 @@
  * Cost: a breadth-first search from each neighbour, O(neighbours x links) at worst and O(neighbours x peers) in a dense
  * mesh.
  */
-import { getOrCreate } from "../../base/maps.ts";
 import type { GraphSnapshot, PeerSlot } from "./link-graph.ts";
 import { nowhere, type ShortestPaths, shortestPaths, transitCost } from "./shortest-paths.ts";
 
@@ -58,7 +57,7 @@ export class NeighbourPaths {
         const overUs = (fromUs.distances[slot] as number) + overUsCost;
         if (slot === neighbour || slot === self || overUs > length) continue;
         if (overUs < length || (firstHops[slot] as number) >= ownPosition)
-          getOrCreate(this.#children, slot, () => []).push(position);
+          this.#children.getOrInsertComputed(slot, () => []).push(position);
       }
     }
   }

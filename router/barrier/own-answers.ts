@@ -12,7 +12,7 @@ import type { RecordVersionView } from "../../api/barrier.ts";
 import { type Barrier, barrierFailureText } from "../../base/barrier.ts";
 import { toHex, utf8Encode } from "../../base/bytes.ts";
 import type { PeerKey } from "../../base/host-id.ts";
-import { getOrCreate, setLatest } from "../../base/maps.ts";
+import { setLatest } from "../../base/maps.ts";
 import { type RestrictionKind, restrictionKinds } from "../../base/restriction-kinds.ts";
 import type { Clock, Millis } from "../../base/time.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
@@ -86,7 +86,7 @@ export class OwnAnswers {
   }
 
   #passNeeded(requester: PeerKey, records: readonly RecordVersionView[]): number {
-    const queries = getOrCreate(this.#passesNeeded, requester, () => new Map<string, number>());
+    const queries = this.#passesNeeded.getOrInsertComputed(requester, () => new Map<string, number>());
     const hash = toHex(this.#deps.crypto.sha256(utf8Encode(JSON.stringify(records))));
     const needed = queries.get(hash) ?? this.#passes.begun + 1;
     setLatest(queries, hash, needed, rememberedMax);

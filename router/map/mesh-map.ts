@@ -3,7 +3,6 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { MapView, ProtectionView } from "../../api/mesh-map.ts";
 import { cached } from "../../base/cached.ts";
 import { fallBackTo } from "../../base/ignored-errors.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { Millis } from "../../base/time.ts";
 import type { DirectoryView } from "../../features/containers/directory.ts";
 import type { HostDescription } from "../../gossip/survey/description.ts";
@@ -64,7 +63,7 @@ export async function evaluateProtections(
 ): Promise<(address: string) => ProtectionView> {
   const evaluate = parts.protections();
   const results = new Map<string, ProtectionView>();
-  const protectionAt = (address: string) => getOrCreate(results, address, () => evaluate(address));
+  const protectionAt = (address: string) => results.getOrInsertComputed(address, () => evaluate(address));
   const addresses = parts.directory.all().flatMap((entry) => (entry.kind === "container" && entry.addresses[0]) || []);
   for (const [at, address] of addresses.entries()) {
     if (at > 0 && at % evaluatedAtOnce === 0) await nextTurn();

@@ -4,7 +4,6 @@
  * public source address to private addresses as a network scan.
  */
 import { isPrivate } from "../../base/ip.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { watchKernel } from "../../host/kernel/watch.ts";
 import { getLink } from "../../host/netlink/link.ts";
 import { routeTo } from "../../host/netlink/route.ts";
@@ -28,13 +27,15 @@ export class PrivateAddresses {
       return;
     }
     if (this.#changes.take().host || this.#verdicts.size >= cachedMax) this.#verdicts.clear();
-    getOrCreate(this.#verdicts, address, () => leavesPublicly(address)).then(
-      (isRefused) => (isRefused ? refuse() : send()),
-      () => {
-        this.#verdicts.delete(address);
-        refuse();
-      },
-    );
+    this.#verdicts
+      .getOrInsertComputed(address, () => leavesPublicly(address))
+      .then(
+        (isRefused) => (isRefused ? refuse() : send()),
+        () => {
+          this.#verdicts.delete(address);
+          refuse();
+        },
+      );
   }
 
   /** Wraps a transport's `execute`, so that it dials learned addresses only through `guard`. */

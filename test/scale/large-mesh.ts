@@ -7,7 +7,6 @@ import { type Cidr, parseCidr } from "../../base/address.ts";
 import { assert } from "../../base/assert.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { EventOutput } from "../../base/machine.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import { seededRandom } from "../../base/random.ts";
 import { EventQueue } from "../../base/testing/event-queue.ts";
 import type { Millis } from "../../base/time.ts";
@@ -176,7 +175,7 @@ const sums = new WeakMap<TopologyView, number>();
 /** A number for all links between reachable peers, as the host sees them. */
 function linksSeenBy(host: Host): number {
   const view = viewOf(host);
-  return view ? getOrCreate(sums, view, () => sumOfView(view)) : 0;
+  return view ? sums.getOrInsertComputed(view, () => sumOfView(view)) : 0;
 }
 
 function sumOfView({ peers }: TopologyView): number {

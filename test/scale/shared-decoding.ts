@@ -1,6 +1,5 @@
 /** A `DecodeCache` for all routers of a mesh. It forgets nothing: a run signs only some dozens of records for each host. */
 import { bytesEqual, plain } from "../../base/bytes.ts";
-import { getOrCreate } from "../../base/maps.ts";
 import type { DecodeCache } from "../../gossip/decode-cache.ts";
 
 interface Entry {
@@ -14,7 +13,7 @@ export function sharedDecoding(): DecodeCache {
   return <Decoded>(scope: string, bytes: Uint8Array, decode: () => Decoded): Decoded => {
     // A record begins with its signature, whose bytes are as good as a hash.
     const hash = (bytes[0] ?? 0) | ((bytes[1] ?? 0) << 8) | ((bytes[2] ?? 0) << 16);
-    const bucket = getOrCreate(buckets, hash, () => []);
+    const bucket = buckets.getOrInsertComputed(hash, () => []);
     const known = bucket.find((entry) => entry.scope === scope && bytesEqual(entry.bytes, bytes));
     if (known) return known.decoded as Decoded;
     const decoded = decode();

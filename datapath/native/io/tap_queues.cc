@@ -23,7 +23,7 @@ TapQueues::Queue TapQueues::current() {
 }
 
 std::vector<TapQueues::Queue>::iterator TapQueues::find(int fd) {
-  return std::find_if(line_.begin(), line_.end(), [fd](const Queue &queue) { return queue.fd == fd; });
+  return std::ranges::find_if(line_, [fd](const Queue &queue) { return queue.fd == fd; });
 }
 
 }  // namespace weave

@@ -24,14 +24,14 @@ uint32_t Uplinks::backupFor(const Address &to) const {
 
 bool Uplinks::refuses(const Address &to) const {
   const std::vector<LocalIp> &retired = choice_.retiredSources;
-  return std::find(retired.begin(), retired.end(), to.local) != retired.end() && !isExempt(to);
+  return std::ranges::find(retired, to.local) != retired.end() && !isExempt(to);
 }
 
 bool Uplinks::isExempt(const Address &to) const {
   // An IPv4 destination must match an IPv4 prefix, because a short IPv6 prefix such as ::/8 also covers mapped
   // addresses.
   const auto covers = [&](const IpPrefix &prefix) { return prefix.contains(to) && (prefix.length >= 96 || !isMapped(to)); };
-  return std::any_of(choice_.exempt.begin(), choice_.exempt.end(), covers);
+  return std::ranges::any_of(choice_.exempt, covers);
 }
 
 }  // namespace weave

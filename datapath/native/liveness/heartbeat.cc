@@ -30,7 +30,7 @@ bool mayBeSlow(const Peer &peer, Micros now) {
 // traffic moves. That is more stable, because a dead path would get its traffic back after only two echoes.
 bool isOnlyLossy(const Peer &peer, Micros now) {
   const std::vector<Path> &paths = peer.choice.paths();
-  return std::any_of(paths.begin(), paths.end(), [&](const Path &path) {
+  return std::ranges::any_of(paths, [&](const Path &path) {
     return path.address == peer.endpoint && path.lastEcho > peer.path.unansweredSince && now - path.lastEcho < repeatFor;
   });
 }

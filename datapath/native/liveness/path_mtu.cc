@@ -79,7 +79,7 @@ std::vector<size_t> PathMtu::due(const PathSigns &signs) {
 void PathMtu::echoed(size_t size, Micros sent, Micros now) {
   // Ignores an echo from an earlier round of probes, because the path may have changed since.
   if (round_.sizes.empty() || sent < round_.started || size > round_.sizes.back()) return;
-  auto answered = std::find(round_.sizes.begin(), round_.sizes.end(), size);
+  auto answered = std::ranges::find(round_.sizes, size);
   if (answered == round_.sizes.end()) return;
   confirmedAt_ = now;
   proven_ = std::max(proven_, size);
@@ -111,7 +111,7 @@ void PathMtu::beginSearch(Micros now) {
   for (size_t size : {lastGood_, ceiling_}) {
     if (size > proven_ && size <= ceiling_) sizes.push_back(size);
   }
-  std::sort(sizes.begin(), sizes.end());
+  std::ranges::sort(sizes);
   sizes.erase(std::unique(sizes.begin(), sizes.end()), sizes.end());
   beginRound(std::move(sizes), now);
   round_.endsFirst = true;

@@ -107,7 +107,7 @@ bool Multicast::isReachedByFloodsOnly(Peer &peer) {
     const Peer *hop = peers_.find(shortId);
     return hop != nullptr && hop != &peer && hop->current != nullptr && !hop->current->peerRelays;
   };
-  if (std::none_of(peer.hops.begin(), peer.hops.end(), refuses)) return false;
+  if (std::ranges::none_of(peer.hops, refuses)) return false;
   bool isComing = false;
   const Peer *hop = hops_.choose(peer, nullptr, &isComing);
   return hop == nullptr || hop == &peer;
@@ -141,7 +141,7 @@ void Multicast::reportGroups() {
 }
 
 void Multicast::count(const NetworkGroup &group, uint64_t GroupTraffic::*direction, size_t bytes) {
-  if (traffic_.size() < groupsMax || traffic_.count(group) > 0) traffic_[group].*direction += bytes;
+  if (traffic_.size() < groupsMax || traffic_.contains(group)) traffic_[group].*direction += bytes;
 }
 
 }  // namespace weave

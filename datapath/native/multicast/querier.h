@@ -17,7 +17,7 @@ constexpr size_t groupsMax = 1024;
 class Querier {
  public:
   void joined(const Group &group, Micros now) {
-    if (members_.size() >= groupsMax && members_.count(group) == 0) {
+    if (members_.size() >= groupsMax && !members_.contains(group)) {
       isChanged_ = isChanged_ || isComplete_;
       isComplete_ = false;
       completeAt_ = now + membershipInterval;

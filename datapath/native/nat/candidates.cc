@@ -12,12 +12,11 @@ PathMeasure measureOf(const Candidate &candidate) { return {candidate.kind, stat
 }  // namespace
 
 bool Candidates::add(const Address &address, bool isUrgent, Micros now, uint64_t natMapping) {
-  auto known = std::find_if(candidates_.begin(), candidates_.end(),
-                            [&](const Candidate &candidate) { return candidate.address == address; });
+  auto known = std::ranges::find_if(candidates_, [&](const Candidate &candidate) { return candidate.address == address; });
   if (known == candidates_.end()) {
     if (candidates_.size() >= candidatesMax) {
-      candidates_.erase(std::min_element(candidates_.begin(), candidates_.end(),
-                                         [](const Candidate &a, const Candidate &b) { return a.learnedAt < b.learnedAt; }));
+      candidates_.erase(std::ranges::min_element(
+          candidates_, [](const Candidate &a, const Candidate &b) { return a.learnedAt < b.learnedAt; }));
     }
     Candidate fresh;
     fresh.address = address;
@@ -63,9 +62,7 @@ const Candidate *Candidates::find(const Address &address) const {
 }
 
 void Candidates::remove(const Address &address) {
-  candidates_.erase(std::remove_if(candidates_.begin(), candidates_.end(),
-                                   [&](const Candidate &candidate) { return candidate.address == address; }),
-                    candidates_.end());
+  std::erase_if(candidates_, [&](const Candidate &candidate) { return candidate.address == address; });
 }
 
 bool Candidates::hasAnswered(const Address &address) const {
@@ -86,8 +83,7 @@ const Candidate *Candidates::best(Micros since) const {
 }
 
 bool Candidates::isProbing() const {
-  return std::any_of(candidates_.begin(), candidates_.end(),
-                     [](const Candidate &candidate) { return candidate.probed < probesMax; });
+  return std::ranges::any_of(candidates_, [](const Candidate &candidate) { return candidate.probed < probesMax; });
 }
 
 }  // namespace weave

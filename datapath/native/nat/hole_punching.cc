@@ -158,7 +158,7 @@ std::vector<Address> HolePunching::observedAddresses(PortPrediction *prediction)
     const Address &observed = peer.observedAddress;
     // A peer that sees our address in a VPN tells us nothing about our NAT.
     if (!peer.isReachedByUdp() || !observed.isSet() || own_.isOfTunnel(observed)) continue;
-    const bool isNew = std::find(addresses.begin(), addresses.end(), observed) == addresses.end();
+    const bool isNew = std::ranges::find(addresses, observed) == addresses.end();
     isSameForSome |= !isNew && isMapped(observed);
     if (isNew && addresses.size() < observedMax) addresses.push_back(observed);
     // The prediction is based on the newest mapping, which shows best how far the NAT's port counter has advanced.
@@ -187,7 +187,7 @@ void HolePunching::burnPredictedPorts(Peer &peer, const PortPrediction &predicti
 std::vector<Address> HolePunching::ownCandidates(Peer &peer) {
   std::vector<Address> candidates;
   const auto add = [&](const Address &address) {
-    const bool isNew = std::find(candidates.begin(), candidates.end(), address) == candidates.end();
+    const bool isNew = std::ranges::find(candidates, address) == candidates.end();
     if (isNew && address.isSet() && candidates.size() < candidatesPerPunchMax) candidates.push_back(address);
   };
   PortPrediction prediction;

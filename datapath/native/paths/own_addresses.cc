@@ -38,7 +38,7 @@ bool OwnAddresses::set(std::vector<OwnAddress> addresses) {
 }
 
 bool OwnAddresses::contains(const Address &address) const {
-  return std::any_of(addresses_.begin(), addresses_.end(), [&](const OwnAddress &own) { return own.address == address; });
+  return std::ranges::any_of(addresses_, [&](const OwnAddress &own) { return own.address == address; });
 }
 
 PathKind OwnAddresses::kindOf(const Peer &peer, const Address &address) const {
@@ -65,7 +65,7 @@ bool OwnAddresses::encryptsTwice(const Peer &peer, const Address &address) const
 
 bool OwnAddresses::isOfTunnel(const Address &address) const {
   const auto isIt = [&](const OwnAddress &own) { return own.isTunnel && own.address == address; };
-  return std::any_of(addresses_.begin(), addresses_.end(), isIt);
+  return std::ranges::any_of(addresses_, isIt);
 }
 
 bool OwnAddresses::startsInTunnel(const Address &address) const {
@@ -92,7 +92,7 @@ bool OwnAddresses::mayProbe(const Peer &peer, const Address &address) const {
 
 const OwnAddress *OwnAddresses::find(const LocalIp &ip) const {
   const auto hasIp = [&](const OwnAddress &own) { return memcmp(own.address.ip, ip.data(), ip.size()) == 0; };
-  const auto found = std::find_if(addresses_.begin(), addresses_.end(), hasIp);
+  const auto found = std::ranges::find_if(addresses_, hasIp);
   return found == addresses_.end() ? nullptr : &*found;
 }
 

@@ -170,7 +170,7 @@ void PathChoice::setDirect(const Address &address, PathKind kind, bool isEndpoin
 
 void PathChoice::removeDirect(const std::function<bool(const Path &)> &isGone) {
   const auto isRemoved = [&](const Path &path) { return !path.isRelay() && isGone(path); };
-  paths_.erase(std::remove_if(paths_.begin(), paths_.end(), isRemoved), paths_.end());
+  std::erase_if(paths_, isRemoved);
 }
 
 void PathChoice::forgetMeasurements() {
@@ -199,17 +199,16 @@ uint32_t PathChoice::chooseRelay(const SignsOfRelay &signsOf) {
 }
 
 bool PathChoice::mayRelayLead(const SignsOfRelay &signsOf) const {
-  return std::any_of(paths_.begin(), paths_.end(), [&](const Path &path) {
-    return path.isRelay() && path.state != PathState::dead && signsOf(path.relay).isUsable;
-  });
+  return std::ranges::any_of(
+      paths_, [&](const Path &path) { return path.isRelay() && path.state != PathState::dead && signsOf(path.relay).isUsable; });
 }
 
 bool PathChoice::hasRelayAnswerSince(Micros since) const {
-  return std::any_of(paths_.begin(), paths_.end(), [since](const Path &path) { return path.isRelay() && path.lastEcho > since; });
+  return std::ranges::any_of(paths_, [since](const Path &path) { return path.isRelay() && path.lastEcho > since; });
 }
 
 size_t PathChoice::mtuBehind(uint32_t relay) const {
-  const auto found = std::find_if(paths_.begin(), paths_.end(), [relay](const Path &path) { return path.relay == relay; });
+  const auto found = std::ranges::find_if(paths_, [relay](const Path &path) { return path.relay == relay; });
   return found == paths_.end() ? PathMtu::base : found->mtu;
 }
 
@@ -236,7 +235,7 @@ void PathChoice::update(Micros now, const PathChoiceInput &situation, const Sign
     if (isDetour_ || !isDirectAlive_) return path.isRelay() && path.relay == relay_;
     return !path.isRelay() && path.address == *situation.endpoint;
   };
-  const auto found = std::find_if(paths_.begin(), paths_.end(), isInUse);
+  const auto found = std::ranges::find_if(paths_, isInUse);
   const uint32_t inUse = found == paths_.end() ? 0 : found->id;
   if (inUse == inUse_) return;
   // The path in use has changed without a comparison, so the old path counts as failed and is not chosen again for a
@@ -317,12 +316,12 @@ void PathChoice::pardon(Micros late, Micros now) {
 Path *PathChoice::find(uint32_t id) { return const_cast<Path *>(std::as_const(*this).find(id)); }
 
 const Path *PathChoice::find(uint32_t id) const {
-  const auto found = std::find_if(paths_.begin(), paths_.end(), [id](const Path &path) { return path.id == id; });
+  const auto found = std::ranges::find_if(paths_, [id](const Path &path) { return path.id == id; });
   return found == paths_.end() ? nullptr : &*found;
 }
 
 Path *PathChoice::findRelay(uint32_t relay) {
-  const auto found = std::find_if(paths_.begin(), paths_.end(), [relay](const Path &path) { return path.relay == relay; });
+  const auto found = std::ranges::find_if(paths_, [relay](const Path &path) { return path.relay == relay; });
   return relay == 0 || found == paths_.end() ? nullptr : &*found;
 }
 

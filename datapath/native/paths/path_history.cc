@@ -20,7 +20,7 @@ uint32_t distance(uint32_t earlier, uint32_t later) { return (later - earlier) &
 
 uint32_t PathHistory::addRequest(Micros now) {
   const auto isKept = [now](const Request &request) { return now - request.sent < historyLasts; };
-  requests_.erase(requests_.begin(), std::find_if(requests_.begin(), requests_.end(), isKept));
+  requests_.erase(requests_.begin(), std::ranges::find_if(requests_, isKept));
   if (requests_.size() >= historyRequestsMax) requests_.erase(requests_.begin());
   requests_.push_back({now, Fate::unknown});
   return nextSequence_++ & measurementSequenceMask;
@@ -75,7 +75,7 @@ void PathHistory::clear() {
 
 uint8_t ArrivedRequests::add(uint32_t pathId, uint32_t sequence) {
   OfPath path = {pathId, sequence, 0};
-  const auto known = std::find_if(paths_.begin(), paths_.end(), [pathId](const OfPath &entry) { return entry.id == pathId; });
+  const auto known = std::ranges::find_if(paths_, [pathId](const OfPath &entry) { return entry.id == pathId; });
   if (known != paths_.end()) {
     path = *known;
     paths_.erase(known);

@@ -311,8 +311,8 @@ Command groups(const Json &from) {
       }
       for (const Group &group : list(item, "groups", groupsMax, readGroup)) all->groups.emplace_back(network, group);
     }
-    std::sort(all->groups.begin(), all->groups.end());
-    std::sort(all->networksWithAllGroups.begin(), all->networksWithAllGroups.end());
+    std::ranges::sort(all->groups);
+    std::ranges::sort(all->networksWithAllGroups);
   }
   return [shortId = id(from, "peer"), all](Datapath &self) { self.multicast.setGroups(shortId, all); };
 }

@@ -135,8 +135,8 @@ void Delivery::expireHeld() {
 
 void Delivery::forget(const Peer &peer) {
   const auto isOfPeer = [&](const HeldFrame &held) { return held.source == peer.shortId; };
-  counters_.add(Counter::dropUnknownPeer, std::count_if(held_.begin(), held_.end(), isOfPeer));
-  held_.erase(std::remove_if(held_.begin(), held_.end(), isOfPeer), held_.end());
+  counters_.add(Counter::dropUnknownPeer, std::ranges::count_if(held_, isOfPeer));
+  std::erase_if(held_, isOfPeer);
 }
 
 bool Delivery::isOwnData(Peer &source, uint16_t network, const uint8_t *frame, size_t available) const {
@@ -201,7 +201,7 @@ bool Delivery::admitsForwarded(const Peer &source, uint32_t floodedBy, const Fra
 
 void Delivery::hold(Peer &source, HeldFrame frame) {
   const auto isOfSource = [&](const HeldFrame &held) { return held.source == source.shortId; };
-  const size_t ofSource = std::count_if(held_.begin(), held_.end(), isOfSource);
+  const size_t ofSource = std::ranges::count_if(held_, isOfSource);
   if (held_.size() >= heldFramesMax || ofSource >= heldFramesPerPeerMax) return refuse(source, frame.forged);
   held_.push_back(std::move(frame));
 }

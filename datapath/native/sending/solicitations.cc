@@ -18,7 +18,7 @@ void Solicitations::add(uint16_t network, uint32_t target, const uint8_t *body, 
   const uint16_t etherType = load16(body + bodyHeaderBytes + 12);
   remove(network, etherType, source, target);
   const size_t ofSource =
-      std::count_if(waiting_.begin(), waiting_.end(), [=](const auto &solicitation) { return solicitation.source == source; });
+      std::ranges::count_if(waiting_, [=](const auto &solicitation) { return solicitation.source == source; });
   if (length > bytesMax || waiting_.size() >= waitingMax || ofSource >= waitingPerSourceMax) return;
   waiting_.push_back({network, etherType, source, target, now_, now_ + firstWait, {body, body + length}});
 }
@@ -38,7 +38,7 @@ std::vector<const Solicitation *> Solicitations::due(bool hasPathChanged) {
 }
 
 void Solicitations::remove(uint16_t network, uint16_t etherType, uint64_t source, uint32_t target) {
-  const auto found = std::find_if(waiting_.begin(), waiting_.end(), [=](const Solicitation &solicitation) {
+  const auto found = std::ranges::find_if(waiting_, [=](const Solicitation &solicitation) {
     return solicitation.target == target && solicitation.source == source && solicitation.network == network &&
            solicitation.etherType == etherType;
   });

@@ -16,7 +16,7 @@ class MacQuota {
   // remembers it.
   bool admits(uint64_t mac, Micros now) {
     if (now >= nextSweep_) sweep(now);
-    if (lastUse_.size() >= macsOfConfinedMax && lastUse_.count(mac) == 0) return false;
+    if (lastUse_.size() >= macsOfConfinedMax && !lastUse_.contains(mac)) return false;
     lastUse_[mac] = now;
     return true;
   }

@@ -15,14 +15,14 @@ const std::vector<uint32_t> &Ownership::usersOf(uint32_t address) const {
 
 bool Ownership::mayUse(const HostKey &host, uint32_t address) const {
   const std::vector<uint32_t> &users = usersOf(address);
-  return std::any_of(users.begin(), users.end(), [&](uint32_t user) { return hosts[user] == host; });
+  return std::ranges::any_of(users, [&](uint32_t user) { return hosts[user] == host; });
 }
 
 bool Ownership::lists(const std::vector<OwnedBlock> &unordered, const HostKey &host, uint32_t address, uint16_t network) const {
   const auto isHost = [&](uint32_t index) { return hosts[index] == host; };
-  return std::any_of(unordered.begin(), unordered.end(), [&](const OwnedBlock &block) {
+  return std::ranges::any_of(unordered, [&](const OwnedBlock &block) {
     if (block.network != network) return false;
-    return block.first <= address && address <= block.last && std::any_of(block.hosts.begin(), block.hosts.end(), isHost);
+    return block.first <= address && address <= block.last && std::ranges::any_of(block.hosts, isHost);
   });
 }
 
@@ -32,8 +32,8 @@ bool Ownership::mayCarry(const HostKey &host, uint32_t address) const {
 
 const OwnedBlock *Ownership::routeTo(uint32_t address) const {
   if (address == 0) return nullptr;
-  const auto found = std::find_if(behindRoutes.begin(), behindRoutes.end(),
-                                  [=](const OwnedBlock &block) { return block.first <= address && address <= block.last; });
+  const auto found = std::ranges::find_if(
+      behindRoutes, [=](const OwnedBlock &block) { return block.first <= address && address <= block.last; });
   return found == behindRoutes.end() ? nullptr : &*found;
 }
 
@@ -50,16 +50,16 @@ bool Ownership::posesAsPublic(const FrameAddresses &addresses, const uint8_t *fr
   const IpPacket packet(load16(frame + 12) == etherIpv6, frame + ethernetBytes, available - ethernetBytes);
   if (packet.isFromPublicIpv6()) {
     if (addresses.destination == 0 && !packet.isToIpv6LinkOrGroup()) return false;
-    if (std::find(exits.begin(), exits.end(), host) != exits.end()) return false;
+    if (std::ranges::find(exits, host) != exits.end()) return false;
   } else {
     const uint32_t source = addresses.outsideSource;
     const auto hasSource = [=](const OwnedBlock &block) { return block.first <= source && source <= block.last; };
-    if (addresses.outsideDestination != 0 || std::none_of(ipv4.begin(), ipv4.end(), hasSource)) return false;
+    if (addresses.outsideDestination != 0 || std::ranges::none_of(ipv4, hasSource)) return false;
     if (lists(gateways, host, source)) return false;
   }
   const std::optional<ServerPort> server = packet.serverPort();
   if (!server) return true;
-  return std::none_of(ports.begin(), ports.end(), [&](const PublishedPorts &published) {
+  return std::ranges::none_of(ports, [&](const PublishedPorts &published) {
     if (published.container != addresses.destination || published.protocol != server->protocol) return false;
     // A later fragment has no port. The container discards it unless a first fragment arrives too.
     if (server->port && (*server->port < published.first || *server->port > published.last)) return false;

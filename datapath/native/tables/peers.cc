@@ -37,7 +37,7 @@ void Peers::remove(uint32_t shortId) {
 }
 
 void Peers::setFlood(uint32_t source, std::vector<uint32_t> hops) {
-  if (floods_.size() > peersMax && floods_.count(source) == 0) return;
+  if (floods_.size() > peersMax && !floods_.contains(source)) return;
   floods_[source] = std::move(hops);
 }
 
@@ -56,7 +56,7 @@ bool Peers::isLinked(const Peer &peer) const {
 bool Peers::mayFlood(uint16_t network) const {
   const std::vector<uint32_t> *hops = floodHops(ownId_);
   if (hops == nullptr || hops->size() >= peers_.size()) return true;
-  return std::all_of(peers_.begin(), peers_.end(), [=](const auto &entry) { return entry.second->mayJoin(network); });
+  return std::ranges::all_of(peers_, [=](const auto &entry) { return entry.second->mayJoin(network); });
 }
 
 }  // namespace weave

@@ -6,7 +6,6 @@
 
 import type { NamedPort } from "../../../api/policy-types.ts";
 import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
-import { getOrCreate } from "../../../base/maps.ts";
 import { counterNamed, goto, match, set, verdictMap } from "../../../host/nftables/rules.ts";
 import { addressType } from "../../../host/nftables/types.ts";
 import { addressOf, setSuffixes } from "../objects/ip.ts";
@@ -116,7 +115,7 @@ export class Classes {
   }
 
   of(peer: PeerIdentity): PeerClass {
-    return getOrCreate(this.#known, peer.key, () => this.#make(peer));
+    return this.#known.getOrInsertComputed(peer.key, () => this.#make(peer));
   }
 
   /** Whether `of` would make a class that the kernel does not have yet. */
@@ -177,14 +176,14 @@ export class Classes {
    * because a group has the same verdict for most classes.
    */
   #memberOf(group: SubjectGroup, ports: PortVerdict): Member {
-    const known = getOrCreate(this.#members, ports, () => new Map<SubjectGroup, Member>());
-    return getOrCreate(known, group, () => ({ ports, elements: elementsOf(group, ports.verdict) }));
+    const known = this.#members.getOrInsertComputed(ports, () => new Map<SubjectGroup, Member>());
+    return known.getOrInsertComputed(group, () => ({ ports, elements: elementsOf(group, ports.verdict) }));
   }
 
   #ports(rules: Candidates, named: readonly NamedPort[]): PortVerdict {
     this.#work.spend(stepsOf.listedRule * (rules.possible.length + named.length));
     const key = JSON.stringify([rules.matching.map(({ id }) => id), named, rules.possible.map(({ id }) => id)]);
-    return getOrCreate(this.#ofPorts, key, () => this.#makePorts(rules, named));
+    return this.#ofPorts.getOrInsertComputed(key, () => this.#makePorts(rules, named));
   }
 
   #makePorts({ matching, possible }: Candidates, named: readonly NamedPort[]): PortVerdict {

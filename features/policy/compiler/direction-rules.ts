@@ -6,7 +6,6 @@
 
 import { type IpFamily, ipFamilies } from "../../../base/ip.ts";
 import { areSameItems } from "../../../base/lists.ts";
-import { getOrCreate } from "../../../base/maps.ts";
 import { goto, set, verdictMap } from "../../../host/nftables/rules.ts";
 import { addressType } from "../../../host/nftables/types.ts";
 import type { Cluster } from "../objects/cluster.ts";
@@ -299,8 +298,8 @@ export class DirectionRules {
   }
 
   #classOf(peer: PeerIdentity, place: Place): PeerClass {
-    const classes = getOrCreate(this.#of, peer, () => new Map<Place, PeerClass>());
-    return getOrCreate(classes, place, () => this.#classes.of(this.#peerAt(place, peer)));
+    const classes = this.#of.getOrInsertComputed(peer, () => new Map<Place, PeerClass>());
+    return classes.getOrInsertComputed(place, () => this.#classes.of(this.#peerAt(place, peer)));
   }
 
   #peerAt(place: Place, peer: PeerIdentity): PeerIdentity {

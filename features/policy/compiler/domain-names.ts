@@ -5,7 +5,6 @@
  */
 import { matchesDomain } from "../../../base/domain-pattern.ts";
 import { familyOf, type IpFamily, ipFamilies } from "../../../base/ip.ts";
-import { getOrCreate } from "../../../base/maps.ts";
 import { goto, match, set } from "../../../host/nftables/rules.ts";
 import { addressType } from "../../../host/nftables/types.ts";
 import type { Cluster, NamedAddress } from "../objects/cluster.ts";
@@ -57,12 +56,8 @@ export function domainNameRules(rule: PolicyRule, matching: readonly PolicyRule[
 const parts = new WeakMap<readonly NamedAddress[], WeakMap<PolicyRule, Map<string, ReadonlyMap<string, string>>>>();
 
 function pairsOf(rule: PolicyRule, client: string, resolved: readonly NamedAddress[]): ReadonlyMap<string, string> {
-  const ofRule = getOrCreate(
-    getOrCreate(parts, resolved, () => new WeakMap()),
-    rule,
-    () => new Map(),
-  );
-  return getOrCreate(ofRule, client, () => {
+  const ofRule = parts.getOrInsertComputed(resolved, () => new WeakMap()).getOrInsertComputed(rule, () => new Map());
+  return ofRule.getOrInsertComputed(client, () => {
     const servers = resolved.filter(
       (named) => familyOf(named.address) === familyOf(client) && permitsByName(rule, named),
     );
@@ -78,7 +73,7 @@ export function resolvedSets(subjects: readonly PolicySubject[], resolved: Clust
   const clients = new Map<PolicyRule, Set<string>>();
   for (const { pod, rules } of subjects)
     for (const rule of rules.filter(({ domainNames }) => domainNames !== undefined))
-      for (const { text } of pod.addresses) getOrCreate(clients, rule, () => new Set()).add(text);
+      for (const { text } of pod.addresses) clients.getOrInsertComputed(rule, () => new Set()).add(text);
   const tables = [...clients].flatMap(([rule, addresses]) =>
     ipFamilies.map((family): readonly [string, PolicySet] => {
       const elements = [...addresses].flatMap((client) => {

@@ -5,7 +5,6 @@
  */
 
 import { areSameItems } from "../../../base/lists.ts";
-import { getOrCreate } from "../../../base/maps.ts";
 import type { Cluster } from "../objects/cluster.ts";
 import type { Pod } from "../objects/pod.ts";
 import type { Direction, PolicyRule } from "../objects/policy.ts";
@@ -71,7 +70,7 @@ export class PeerIdentities {
         ports,
       };
     };
-    return getOrCreate(this.#named, id, () => {
+    return this.#named.getOrInsertComputed(id, () => {
       this.#work.spend(stepsOf.podClass);
       const knownBy = this.#index.knownBy(peers);
       return named(knownBy, knownBy.length > 1 ? named(knownBy.slice(0, 1)) : undefined);

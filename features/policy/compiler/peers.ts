@@ -5,7 +5,6 @@
 
 import type { Labels } from "../../../api/policy-types.ts";
 import { areSameItems } from "../../../base/lists.ts";
-import { getOrCreate } from "../../../base/maps.ts";
 import type { Pod } from "../objects/pod.ts";
 import { type BlockPeer, type PodPeer, type PolicyRule, selectsPod } from "../objects/policy.ts";
 import { selects } from "../objects/selector.ts";
@@ -41,7 +40,7 @@ export class PeerIndex {
     for (const rule of rules)
       for (const peer of rule.peers ?? []) {
         peers.set(peer.text, peer);
-        getOrCreate(naming, peer.text, () => []).push(rule);
+        naming.getOrInsertComputed(peer.text, () => []).push(rule);
       }
     this.#naming = naming;
     const blocks = [...peers.values()].filter((peer) => peer.kind === "block");
@@ -144,7 +143,7 @@ export class PodPeers {
   }
 
   #aboutOf({ namespace }: Pod, namespaces: Namespaces): readonly PodPeer[] {
-    return getOrCreate(this.#about, namespace, () => {
+    return this.#about.getOrInsertComputed(namespace, () => {
       const labels = namespaces.get(namespace);
       const selecting = this.#filter(
         this.#of.get(undefined) ?? [],
@@ -163,7 +162,7 @@ export function representativesOf<T>(
   return new Map(
     items.map(([item, rules]) => {
       const key = JSON.stringify(rules.map(({ id, isForStrangers }) => `${id} ${isForStrangers}`).sort());
-      return [item, getOrCreate(firsts, key, () => item)];
+      return [item, firsts.getOrInsertComputed(key, () => item)];
     }),
   );
 }

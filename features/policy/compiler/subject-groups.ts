@@ -5,7 +5,6 @@
 
 import type { NamedPort } from "../../../api/policy-types.ts";
 import { areSameItems } from "../../../base/lists.ts";
-import { getOrCreate } from "../../../base/maps.ts";
 import type { NumberedIp } from "../objects/ip.ts";
 import type { Direction, PolicyRule } from "../objects/policy.ts";
 import type { PolicySubject } from "./subjects.ts";
@@ -34,7 +33,7 @@ export function subjectGroupsOf(
     const names = new Set(rules.flatMap(({ ports = [] }) => ports.map(({ port }) => port)));
     const named = direction === "ingress" ? pod.ports.filter(({ name }) => names.has(name)) : [];
     const key = JSON.stringify([rules.map(({ id }) => id), named]);
-    const group = getOrCreate(found, key, () => ({ rules, named, addresses: [] }));
+    const group = found.getOrInsertComputed(key, () => ({ rules, named, addresses: [] }));
     for (const ip of pod.addresses) if (!taken.has(ip.text)) group.addresses.push(ip);
     for (const { text } of pod.addresses) taken.add(text);
   }

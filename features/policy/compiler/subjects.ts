@@ -4,7 +4,6 @@
  */
 
 import { areSameItems } from "../../../base/lists.ts";
-import { getOrCreate } from "../../../base/maps.ts";
 import type { Cluster } from "../objects/cluster.ts";
 import { type NumberedIp, readIp } from "../objects/ip.ts";
 import { noNamespace, type Pod } from "../objects/pod.ts";
@@ -44,7 +43,7 @@ export function subjectsOf(
   };
   const pods = [...here].filter(({ addresses }) => addresses.length > 0).sort(byId);
   const both = (pod: Pod) => ({ egress: on("egress", pod), ingress: on("ingress", pod) });
-  const perPod = pods.map((pod) => getOrCreate(known, pod, () => both(pod)));
+  const perPod = pods.map((pod) => known.getOrInsertComputed(pod, () => both(pod)));
   return { egress: perPod.flatMap(({ egress }) => egress), ingress: perPod.flatMap(({ ingress }) => ingress) };
 }
 
@@ -80,7 +79,7 @@ export function contestedBy(subjects: readonly PolicySubject[]): readonly Number
   const firsts = new Map<string, PolicySubject["rules"]>();
   return subjects.flatMap(({ pod, rules }) =>
     pod.addresses.filter(({ text }) => {
-      const first = getOrCreate(firsts, text, () => rules);
+      const first = firsts.getOrInsertComputed(text, () => rules);
       return first !== rules && !areSameItems(first, rules);
     }),
   );

@@ -17,7 +17,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { AttachedView } from "../../../api/containers.ts";
 import { ipOf, isIp } from "../../../base/ip.ts";
-import { getOrCreate } from "../../../base/maps.ts";
 import { linkLocalAddress } from "../../../host/devices/bridge.ts";
 import { netnsOfName } from "../../../host/netns.ts";
 import { run } from "../../../host/run.ts";
@@ -138,7 +137,7 @@ export class Hosts implements AsyncDisposable {
 
   /** Two networks with the same containers, of which only one has a service. */
   services(setting: ServiceSetting): Promise<ServiceNetworks> {
-    return getOrCreate(this.#serviceNetworks, setting, async () => {
+    return this.#serviceNetworks.getOrInsertComputed(setting, async () => {
       const start = (network: string, isService: boolean) =>
         setting === "docker" ? this.#inDocker(network, isService) : this.#inNamespaces(network, isService, setting);
       const plain = await start(`${setting}plain`, false);
@@ -153,7 +152,7 @@ export class Hosts implements AsyncDisposable {
   }
 
   async #inDocker(network: string, isService: boolean): Promise<Containers> {
-    await getOrCreate(this.#serviceHosts, "h12", () => this.#startDockerHost("h12", 28, true));
+    await this.#serviceHosts.getOrInsertComputed("h12", () => this.#startDockerHost("h12", 28, true));
     await this.#docker("h12", "network", "create", "--driver=weave", "--ipam-driver=weave", network);
     return this.#runContainers("h12", network, isService ? ["--label=weave.service=web"] : []);
   }
@@ -161,7 +160,7 @@ export class Hosts implements AsyncDisposable {
   async #inNamespaces(network: string, isService: boolean, setting: "local" | "remote"): Promise<Containers> {
     const hosts = setting === "local" ? ["h10"] : ["h10", "h11"];
     for (const host of hosts)
-      await getOrCreate(this.#serviceHosts, host, () => this.#join(host, "--fast-path=trusted=10.99.0.10/31"));
+      await this.#serviceHosts.getOrInsertComputed(host, () => this.#join(host, "--fast-path=trusted=10.99.0.10/31"));
     await this.#lab.ok("h10", "weave", "network", "add", network);
     await this.#lab.settled(...hosts);
     const client = await this.#attach("h10", `--network=${network}`);

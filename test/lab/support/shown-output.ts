@@ -161,18 +161,14 @@ function patternOf(
   for (const found of line.trim().matchAll(parts)) {
     const [part] = found;
     const { name, address, path, space } = found.groups ?? {};
-    source += escaped(line.trim().slice(from, found.index));
+    source += RegExp.escape(line.trim().slice(from, found.index));
     from = found.index + part.length;
     if (space !== undefined) source += "\\s+";
     else if (path !== undefined) source += "[\\d.]+ms\\s+(?:[\\d.]+%|-)\\s+\\S+:6783";
     else if (name === undefined && address === undefined) source += part === "..." ? ".*" : "\\S+(?: ms)?";
-    else if (meanings.has(part)) source += escaped(meanings.get(part) ?? "");
+    else if (meanings.has(part)) source += RegExp.escape(meanings.get(part) ?? "");
     else if (unknown.includes(part)) source += `\\k<unknown${unknown.indexOf(part)}>`;
     else source += `(?<unknown${unknown.push(part) - 1}>${patterns[name === undefined ? "address" : "name"]})`;
   }
-  return { pattern: new RegExp(`^\\s*(?<all>${source}${escaped(line.trim().slice(from))})\\s*$`), unknown };
-}
-
-function escaped(text: string): string {
-  return text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
+  return { pattern: new RegExp(`^\\s*(?<all>${source}${RegExp.escape(line.trim().slice(from))})\\s*$`), unknown };
 }

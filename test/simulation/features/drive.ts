@@ -1,6 +1,5 @@
 /** The features' access to the core of a simulated host. It takes the place of `router/drive.ts`. */
 import { WeaveError } from "../../../base/error.ts";
-import { getOrCreate } from "../../../base/maps.ts";
 import type { RouterInput, RouterOutput } from "../../../router/core/core-types.ts";
 import type { RouterCore } from "../../../router/core.ts";
 import type { RouterDrive } from "../../../router/drive.ts";
@@ -28,7 +27,7 @@ export class SimulatedDrive implements RouterDrive {
   }
 
   readonly on: RouterDrive["on"] = (kinds, listener) => {
-    for (const kind of [kinds].flat()) getOrCreate(this.#listeners, kind as string, () => []).push(listener);
+    for (const kind of [kinds].flat()) this.#listeners.getOrInsertComputed(kind as string, () => []).push(listener);
   };
 
   take(output: RouterOutput): void {
