@@ -26,6 +26,7 @@ import { WeaveError } from "../base/error.ts";
 import { fallBackTo } from "../base/ignored-errors.ts";
 import { parseIp, unmapped } from "../base/ip.ts";
 import { bypasses, type HttpProxy } from "../base/proxy.ts";
+import { readBuffered } from "../base/streams.ts";
 import { readProxyLine } from "./connections/fronts.ts";
 import type { Egress } from "./egress.ts";
 import type { ConnectionId, HandshakeRefusal, MeshOutput, TransportInput, Trust } from "./mesh-types.ts";
@@ -266,8 +267,8 @@ export class TcpTransport {
   /** Reads the PROXY protocol line, if a front sent one before TLS, and then starts the TLS handshake. */
   async #firstBytes(connection: ConnectionId, held: Held): Promise<void> {
     const { socket } = held;
-    const first: Buffer | null = socket.read();
-    if (first === null || !this.#held.has(connection)) return;
+    const first = readBuffered(socket);
+    if (first === undefined || !this.#held.has(connection)) return;
     const line = readProxyLine(first);
     if (line) this.#onInput({ kind: "forwarded", connection, client: line.client });
     socket.unshift(line?.rest ?? first);

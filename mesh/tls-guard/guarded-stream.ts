@@ -7,6 +7,7 @@
  */
 import type { Socket } from "node:net";
 import { Duplex } from "node:stream";
+import { readBuffered } from "../../base/streams.ts";
 import type { HandshakeQueue } from "./handshake-queue.ts";
 import { RecordFilter } from "./record-filter.ts";
 
@@ -126,7 +127,7 @@ export class GuardedStream extends Duplex {
       return;
     }
     if (this.#mode === "pass" && (this.#isPaused || this.#isTurnOver)) return;
-    const bytes: Buffer | null = this.#socket.read();
+    const bytes = readBuffered(this.#socket);
     if (this.#mode === "discard") return;
     const began = performance.now();
     this.#deliver(this.#filter.takeUnread());
@@ -147,7 +148,7 @@ export class GuardedStream extends Duplex {
 
   #readFiltered(): void {
     if (++this.#stepsRun >= stepsInOrderMax) this.#step.order = nextOrder++;
-    const bytes: Buffer | null = this.#socket.read();
+    const bytes = readBuffered(this.#socket);
     if (bytes) this.#filter.push(bytes);
     while (this.#mode === "filter" && !this.#socket.destroyed) {
       const record = this.#nextRecord();
