@@ -38,7 +38,7 @@ chmod +x "$place/bin/g++"
 
 # Build in a copy of the sources, which has its own folder build/. With hooks.node, tests check the package's ciphers.
 rm -rf "$place"/*/native "$place"/weave-cli
-tar -c Makefile ./*/native weave-cli/lab/native node_modules/node-api-headers | tar -x -C "$place"
+tar -c Makefile deploy/clone ./*/native weave-cli/lab/native node_modules/node-api-headers | tar -x -C "$place"
 export PATH="$place/bin:$PATH"
 sh "$place/datapath/native/boringssl.sh"
 make -C "$place" all build/testing/hooks.node CXX=g++
