@@ -12,7 +12,7 @@ Root is needed only to install missing Debian packages, which is done with sudo.
   dev        also everything that the tests need, including Docker, podman and Chromium
   check      the formatter, linter and type checker
   compiler   only the Debian packages that weave needs
-  node       Node 26 and the npm packages that weave uses; needs no root and no compiler
+  node       Node 26 and the npm packages that weave uses; needs no compiler, and root only if libatomic1 is missing
   npm        also the npm packages that the tests use
   map        the web page that `weave map` serves
   boringssl  the faster encryption library that the packages use; to go back to OpenSSL, remove build/boringssl'
@@ -177,6 +177,9 @@ npm_install() {
     npm install --no-save --ignore-scripts --no-audit --no-fund --loglevel=error "$@"
 }
 
+# Node needs libatomic. The compiler's packages bring it, but a minimal system lacks it.
+install_node_libraries() { "$node" --version >/dev/null 2>&1 || sh deploy/clone/apt-install.sh libatomic1; }
+
 # install_npm product|dev. The stamp build/npm holds the lock file's hash and that word.
 install_npm() {
   wanted=$1
@@ -189,10 +192,13 @@ install_npm() {
     if [ ! -x "$node" ] || [ "$wanted" = product ]; then
       step "installing Node 26 and weave's npm packages" npm_install --omit=dev
       [ -x "$node" ] || stop "npm did not install $node" "Node is an optional package: remove 'omit=optional' from your npm configuration"
-      # A minimal system lacks this library, which Node needs. The compiler's packages include it.
-      "$node" --version >/dev/null 2>&1 || sh deploy/clone/apt-install.sh libatomic1
     fi
-    [ "$wanted" = product ] || step "installing the npm packages for development" npm_install --include=dev
+    if [ "$wanted" = dev ]; then
+      install_node_libraries
+      step "installing the npm packages for development" npm_install --include=dev
+    fi
+    # Either step may have replaced Node.
+    install_node_libraries
   fi
   echo "$stamp" >build/npm
 }

@@ -47,7 +47,7 @@ jobs:
       # Go builds Docker 29, Tailscale, Caddy and Kubernetes' own tests. micromamba installs Kubernetes, Traefik, Gitea and actionlint.
       - uses: actions/setup-go@44694675825211faa026b3c33043df3e48a5fa00 # v6.0.0
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           cache: false
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
