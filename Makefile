@@ -67,6 +67,9 @@ ifneq ($(wildcard build/boringssl),)
 cipher := $(call object,datapath/native/sessions/aead_boringssl) build/boringssl/boringssl.o
 # Static: it takes less memory, and makes the same system calls on every distribution.
 linkage := $(if $(sanitize),,-static-pie)
+# A libstdc++ that was built for a glibc before 2.34, as in portable builds of GCC, refers to these functions weakly. A static link
+# would leave them out, and the first call would crash the process.
+linkage += $(addprefix -u pthread_,create join detach once cond_wait cond_signal cond_broadcast cond_destroy key_delete)
 $(call object,datapath/native/sessions/aead_boringssl): build/boringssl/boringssl.o
 build/boringssl/boringssl.o: datapath/native/boringssl.sh
 	sh $< && touch $@
