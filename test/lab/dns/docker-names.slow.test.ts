@@ -249,7 +249,7 @@ test("only the router's socket can answer from the server's port in a container,
   const holder = lab.start("h1", "nsenter", "-n", "-t", pid, "sh", "-c", "echo $$; exec sleep 1000");
   await holder.printed("\n");
   const inside = (script: string) => lab.says("h1", `nsenter -n -t ${holder.stdout().trim()} ${script}`);
-  const port = /:(\d+) .*"(node|MainThread)"/.exec(await inside("ss -lunp"))?.[1];
+  const port = /:(\d+) .*"node-MainThread"/.exec(await inside("ss -lunp"))?.[1];
   // A raw socket stands for one that took the port.
   const answer = `import socket as s, struct, sys; raw = s.socket(s.AF_INET, s.SOCK_RAW, s.IPPROTO_UDP); raw.bind(("127.0.0.11", 0))
 raw.sendto(struct.pack("!4H", int(sys.argv[1]), 9, 8, 0), ("127.0.0.1", 0))`;
@@ -257,6 +257,6 @@ raw.sendto(struct.pack("!4H", int(sys.argv[1]), 9, 8, 0), ("127.0.0.1", 0))`;
   expect(await inside(`python3 -c '${answer}' ${port}`)).toContain("Operation not permitted");
   await sh("h1", "docker rm -f client-h1");
   await soon(() => inside("sh -c 'ss -ltunp; nft list tables'")).not.toMatch(
-    /"(node|MainThread|weave[^"]*)"|weave_dns/,
+    /"(node-MainThread|weave[^"]*)"|weave_dns/,
   );
 });

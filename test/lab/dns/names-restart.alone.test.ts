@@ -157,7 +157,7 @@ async function watchedContainer(name: string) {
   return inside;
 }
 
-const isLeft = (listing: string) => !/"(node|MainThread|weave[^"]*)"|weave_dns/.test(listing);
+const isLeft = (listing: string) => !/"(node-MainThread|weave[^"]*)"|weave_dns/.test(listing);
 
 test("names return if the datapath process was too slow to hand the sockets over", async () => {
   const inside = await watchedContainer("late");
@@ -173,7 +173,7 @@ test("names return if the datapath process was too slow to hand the sockets over
     process.kill(datapath, "SIGCONT");
   }
   await ready();
-  await until(async () => /"(node|MainThread)".*weave_dns/s.test(await inside()), { what: "the container's server" });
+  await until(async () => /"node-MainThread".*weave_dns/s.test(await inside()), { what: "the container's server" });
   await allWork();
 });
 
