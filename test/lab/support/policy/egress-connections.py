@@ -6,6 +6,7 @@ egress-connections.py hold TARGET...   connects, and reports again for each line
 """
 
 import errno
+import os
 import socket
 import struct
 import sys
@@ -22,7 +23,8 @@ def echo(connection):
             while data := connection.recv(100):
                 connection.sendall(data)
         except ConnectionError:
-            print("reset", connection.getsockname()[1], flush=True)
+            # One write, so that the lines of two threads cannot mix.
+            os.write(1, f"reset {connection.getsockname()[1]}\n".encode())
 
 
 def serve_streams(server):

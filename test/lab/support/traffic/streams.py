@@ -6,6 +6,7 @@ streams.py receive "tcp HOST PORT"  prints a line of JSON ten times a second: fo
                                     A second port in an argument is the client's own
 """
 import json
+import os
 import socket
 import sys
 import threading
@@ -22,7 +23,8 @@ def send_forever(send, port):
             send(b".")
             time.sleep(0.1)
     except OSError:
-        print(f"reset {port}", flush=True)
+        # One write, so that the lines of two threads cannot mix.
+        os.write(1, f"reset {port}\n".encode())
 
 
 def serve(server, port):
