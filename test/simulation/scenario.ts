@@ -103,7 +103,11 @@ export function play(scenario: Scenario, deps: PlayDeps): Outcome {
       else if (runtimes) enactWithRuntimes(world, scenario);
       else enact(world, workload, scenario);
     };
-    tapped(twice, () => isolated(violate, body));
+    tapped(
+      twice,
+      () => world.skippedMs,
+      () => isolated(violate, body),
+    );
   } catch (cause) {
     world.violate(cause instanceof Error ? (cause.stack ?? cause.message) : String(cause));
   }
