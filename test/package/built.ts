@@ -34,6 +34,13 @@ export async function convertPackage(deb: string, format: "rpm" | "archive"): Pr
   return (await run("sh", [script, dirname(deb), deb], { timeoutMs: 10 * minute })).stdout.trim();
 }
 
+/** Unpacks this clone's archive in `directory`, and returns the folder that contains the launcher `weave`. */
+export async function unpackArchive(directory: string): Promise<string> {
+  const archive = await convertPackage(await buildPackage(directory), "archive");
+  await run("tar", ["-xzf", archive, "-C", directory], { timeoutMs: 5 * minute });
+  return join(directory, "weave");
+}
+
 /** The path of a copy of a Debian package with another version. The script `change` runs in the folder of its files. */
 export async function withVersion(deb: string, next: string, change = ":"): Promise<string> {
   const copy = deb.replace(`_${version}_`, `_${next}_`);

@@ -1,6 +1,6 @@
 /**
  * Real cloud-init starts five machines with systemd and Docker from deploy/cloud-init/user-data.yaml, in a random order. The machines
- * have this clone as `weave`, so the example's download does not run. Each test continues where the one before ended.
+ * have the unpacked archive as `weave`, so the example's download does not run. Each test continues where the one before ended.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -12,6 +12,7 @@ import type { MembersView } from "../../api/members.ts";
 import type { StatusView } from "../../api/status.ts";
 import { installation } from "../../host/program.ts";
 import { anyStatus, run } from "../../host/run.ts";
+import { unpackArchive } from "./built.ts";
 import { Machine, machineFiles } from "./machine.ts";
 
 const minute = 60_000;
@@ -27,6 +28,7 @@ const shell = (script: string) => run("sh", ["-euc", script], { timeoutMs: minut
 const soon = <Value>(read: () => Promise<Value>) => expect.poll(read, { timeout: 5 * minute, interval: 2_000 });
 let metadataService: ChildProcess | undefined;
 let tree: string;
+let unpacked: string;
 let boots = 0;
 
 async function installDisk(name: Name): Promise<void> {
@@ -56,10 +58,11 @@ async function boot(name: Name): Promise<void> {
       ip -n ${netns} route add default via 2001:db8::1
       ip -n ${cloud} route replace 2001:db8:${number}::/64 via 2001:db8::${number}`);
   const options = { persistent: true, hostname: name, plugIn };
-  machines.set(name, await Machine.boot(netns, join(directory, "disks", name), installation, options));
+  machines.set(name, await Machine.boot(netns, join(directory, "disks", name), unpacked, options));
 }
 
 beforeAll(async () => {
+  unpacked = await unpackArchive(directory);
   tree = await machineFiles(12, ["busybox-static", "cloud-init", "curl", "docker.io"]);
   await shell(`mkdir ${directory}/disks ${directory}/served; mount -t tmpfs tmpfs ${directory}/disks
     echo secret >${directory}/served/user-data

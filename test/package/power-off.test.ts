@@ -5,16 +5,17 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { MembersView } from "../../api/members.ts";
 import type { StatusView } from "../../api/status.ts";
-import { installation } from "../../host/program.ts";
 import { run } from "../../host/run.ts";
 import { until } from "../lab/support/mesh-lab.ts";
 import { eventually } from "../lab/support/steps.ts";
+import { unpackArchive } from "./built.ts";
 import { connect, Machine, machineFiles } from "./machine.ts";
 
 const minute = 60_000;
-/** The machines run this clone, which writes the same units as the packages bring. */
+/** The machines run the unpacked archive, which writes the same units as the packages bring. */
 const weave = "/packages/weave";
 const directory = mkdtempSync(join(tmpdir(), "weave-power-off-"));
+let unpacked: string;
 let admin: Machine;
 let worker: Machine | undefined;
 
@@ -22,7 +23,7 @@ let worker: Machine | undefined;
 async function bootWorker(): Promise<Machine> {
   await admin.exec("ip", "link", "delete", "eth0");
   const options = { persistent: true, hostname: "worker" };
-  worker = await Machine.boot(`power-${process.pid}-worker`, join(directory, "root"), installation, options);
+  worker = await Machine.boot(`power-${process.pid}-worker`, join(directory, "root"), unpacked, options);
   await connect(admin, worker);
   return worker;
 }
@@ -54,9 +55,10 @@ const isReady = async () => {
 };
 
 beforeAll(async () => {
+  unpacked = await unpackArchive(directory);
   const tree = await machineFiles(12);
   await run("cp", ["-a", tree, join(directory, "root")], { timeoutMs: 5 * minute });
-  admin = await Machine.boot(`power-${process.pid}-admin`, tree, installation, { hostname: "admin" });
+  admin = await Machine.boot(`power-${process.pid}-admin`, tree, unpacked, { hostname: "admin" });
   const machine = await bootWorker();
   await admin.ok(weave, "launch");
   const invited = await admin.ok(weave, "invite", "--uses=5", "--ephemeral", "--address=192.0.2.1", "--json");
