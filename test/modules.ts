@@ -29,7 +29,7 @@ export const modules: Readonly<Record<string, Module>> = {
       "process-progress.ts": ["node:fs", "node:timers/promises"],
       "store.ts": ["node:sqlite", "node:fs", "node:path"],
       "store-reserve.ts": ["node:sqlite", "node:fs", "node:path"],
-      "streams.ts": [],
+      "streams.ts": ["node:stream"],
       "unix-socket.ts": ["node:net"],
     },
   },
