@@ -72,7 +72,7 @@ async function guardedPeer() {
     queue,
     stream,
     delivered: () => Buffer.concat(delivered),
-    async send(...chunks: readonly Buffer[]): Promise<void> {
+    send: async (...chunks: readonly Buffer[]): Promise<void> => {
       for (const chunk of chunks) {
         peer.write(chunk);
         while (socket.bytesRead < peer.bytesWritten) await nextTurn();
