@@ -20,7 +20,8 @@ unpack() {
 build() {
   source=$(go mod download -json "github.com/moby/moby/v2@$2" | sed -n 's/.*"Dir": "\(.*\)",/\1/p')
   cp -r --no-preserve=mode "$source" "$new/source"
-  CGO_ENABLED=0 go build -C "$new/source" -mod=mod -trimpath -gcflags='all=-N -l -dwarf=false' -o "$new/" \
+  # Without the tag, Go 1.27 selects a part of golang.org/x/net 0.54 that lacks a constant which gRPC needs.
+  CGO_ENABLED=0 go build -C "$new/source" -mod=mod -tags http2legacy -trimpath -gcflags='all=-N -l -dwarf=false' -o "$new/" \
     -ldflags "-s -w -X github.com/moby/moby/v2/dockerversion.Version=$1" ./cmd/dockerd ./cmd/docker-proxy
   rm -r "$new/source"
 }
