@@ -182,8 +182,9 @@ export class DeferredStarts {
   async identify(stopped: readonly Reported[], locked: LockTest): Promise<Reported | undefined> {
     const round = this.#round;
     if (round === undefined) return undefined;
-    const own = stopped.filter(({ id }) => id === round.current);
-    const isOther = ({ id }: Reported) => !round.requests.has(id);
+    // Before and after its request, the router inspects the container. A lock that it waits for then is someone else's.
+    const isOther = ({ id }: Reported) => !round.unanswered.has(id);
+    const own = stopped.filter((container) => container.id === round.current && !isOther(container));
     const others = (await locked(stopped.filter(isOther), lockedMs)).filter(isOther);
     // Do not trust another container's lock after a wrong guess. For example, `docker cp` holds it too.
     if (others.length > 0 && this.#deps.overlay.containers.stored.hasRefused) return undefined;
@@ -334,7 +335,10 @@ export class DeferredStarts {
     // Inspect it again, because a user may have started and stopped it while it waited for its turn.
     const before = await this.#inspect(id);
     if (before === undefined || !isWaiting(before, startedAt)) return;
-    const answer = await this.#deps.api.ask(`/containers/${id}/start`, { method: "POST", timeoutMs: requestMs });
+    round.unanswered.add(id);
+    const answer = await this.#deps.api
+      .ask(`/containers/${id}/start`, { method: "POST", timeoutMs: requestMs })
+      .finally(() => round.unanswered.delete(id));
     if (answer === undefined)
       throw new Error(`Docker did not respond to the request to start ${name}. Check that docker ps works`);
     if (answer.status === 204) return this.#deps.event(event("info", "docker-container-started", { container: name }));
@@ -407,8 +411,10 @@ export class DeferredStarts {
 
 /** One run of the router's starts. All keys are container ids. */
 class Round {
-  /** The start requests that Docker has not answered. The promises never reject. */
+  /** The attempts that are in progress, with the inspections before and after each. The promises never reject. */
   readonly requests = new Map<string, Promise<void>>();
+  /** The containers whose start request the router has sent, and Docker has not answered. */
+  readonly unanswered = new Set<string>();
   /** The container whose turn it is to get its addresses. */
   current: string | undefined;
   readonly failures = new Map<string, number>();

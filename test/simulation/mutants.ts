@@ -809,6 +809,14 @@ export const mutants: readonly Mutant[] = [
     replace: "if (!mayCollide",
   },
   {
+    name: "the router takes a user's start for its own",
+    story: "a boot script that waits for a start that the router refuses",
+    violation: "is deferred",
+    file: "features/docker/deferred-starts.ts",
+    find: "!round.unanswered.has(id)",
+    replace: "!round.requests.has(id)",
+  },
+  {
     name: "a launch fails if the row of an ended container cannot be written",
     story: "refusals during launches",
     violation: "cannot launch",

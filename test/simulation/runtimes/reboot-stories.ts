@@ -108,4 +108,12 @@ export const rebootStories = (seed: number) => ({
       ["docker0", "docker1", "docker2"].map((name, at) => [afterMs + 100 * at, command("exit", name)]),
     ),
   ]),
+  // Docker's restart of docker0 collides with the router's start of docker5, whose lock then passes to the script.
+  "a boot script that waits for a start that the router refuses": runtimeScenario(seed, [
+    [0, run("docker0", { networks: networkNames })],
+    ...[1, 2, 3, 4, 5].map((at) => [500 * at, run(`docker${at}`)] as const),
+    [4_000, powerCut],
+    [6_300, command("exit", "docker0")],
+    [7_300, command("start", "docker5")],
+  ]),
 });

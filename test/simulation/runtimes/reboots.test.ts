@@ -47,6 +47,7 @@ describe.each(isFull ? releases : releases.slice(0, 1))("$release", ({ seed }) =
   test.each([
     "router crashes during the deferred starts",
     "a boot script that starts the same containers",
+    "a boot script that waits for a start that the router refuses",
     "a user starts and stops a container that waits",
   ] as const)("%s: the right containers run", async (story) => {
     await play(story);
