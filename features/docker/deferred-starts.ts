@@ -347,7 +347,8 @@ export class DeferredStarts {
     if (answer.status === 304 || after === undefined || !isWaiting(after, startedAt)) return;
     // Docker stores the error of each start that it attempts. Before that it checks the container's settings, and
     // responds with 400 if, for example, the source of a bind mount is missing. Any other error rejects the request.
-    if (answer.status !== 400 && !reason.includes(after.error)) {
+    // If the stored error has changed, it may be that of a user's start, which has overwritten ours.
+    if (answer.status !== 400 && after.error === before.error && !reason.includes(after.error)) {
       this.#update({ mayStart: false });
       throw new Error(
         `Docker rejected weave's request to start ${name}: ${reason}. Run docker start ${name}, or restart Docker`,

@@ -817,6 +817,14 @@ export const mutants: readonly Mutant[] = [
     replace: "!round.requests.has(id)",
   },
   {
+    name: "the error of a user's start counts as a rejection of the router's",
+    story: "a boot script whose start fails after the router's",
+    violation: "Docker rejected weave's request",
+    file: "features/docker/deferred-starts.ts",
+    find: " && after.error === before.error",
+    replace: "",
+  },
+  {
     name: "a launch fails if the row of an ended container cannot be written",
     story: "refusals during launches",
     violation: "cannot launch",

@@ -38,6 +38,15 @@ function afterEachCut(times: readonly Millis[], work: (afterMs: Millis) => Work)
 /** Docker's API answers a little more than 2 s after a power cut, and the router's starts take about a second. */
 const duringStarts = [1_500, 2_100, 2_200, 2_300, 2_450, 2_600];
 
+/** Docker's restart of docker0 collides with the router's start of docker5, whose lock then passes to a user's start. */
+const startAfterCollision: Work = [
+  [0, run("docker0", { networks: networkNames })],
+  ...[1, 2, 3, 4, 5].map((at) => [500 * at, run(`docker${at}`)] as const),
+  [4_000, powerCut],
+  [6_300, command("exit", "docker0")],
+  [7_300, command("start", "docker5")],
+];
+
 /** Adds a copy of h1's disk, which boots on a spare machine before h1's containers start, and runs for 10 s. */
 function withCopy(scenario: Scenario, afterMs: Millis): Scenario {
   const copy = { at: workFromMs + afterMs, fault: { kind: "clone", host: 0, onto: 2, forMs: 10_000 } } as const;
@@ -108,12 +117,9 @@ export const rebootStories = (seed: number) => ({
       ["docker0", "docker1", "docker2"].map((name, at) => [afterMs + 100 * at, command("exit", name)]),
     ),
   ]),
-  // Docker's restart of docker0 collides with the router's start of docker5, whose lock then passes to the script.
-  "a boot script that waits for a start that the router refuses": runtimeScenario(seed, [
-    [0, run("docker0", { networks: networkNames })],
-    ...[1, 2, 3, 4, 5].map((at) => [500 * at, run(`docker${at}`)] as const),
-    [4_000, powerCut],
-    [6_300, command("exit", "docker0")],
-    [7_300, command("start", "docker5")],
+  "a boot script that waits for a start that the router refuses": runtimeScenario(seed, startAfterCollision),
+  "a boot script whose start fails after the router's": runtimeScenario(seed, [
+    ...startAfterCollision,
+    [9_030, { kind: "refusal", after: 0 }],
   ]),
 });

@@ -48,6 +48,7 @@ describe.each(isFull ? releases : releases.slice(0, 1))("$release", ({ seed }) =
     "router crashes during the deferred starts",
     "a boot script that starts the same containers",
     "a boot script that waits for a start that the router refuses",
+    "a boot script whose start fails after the router's",
     "a user starts and stops a container that waits",
   ] as const)("%s: the right containers run", async (story) => {
     await play(story);
