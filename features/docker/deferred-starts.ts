@@ -182,7 +182,7 @@ export class DeferredStarts {
   async identify(stopped: readonly Reported[], locked: LockTest): Promise<Reported | undefined> {
     const round = this.#round;
     if (round === undefined) return undefined;
-    // Before and after its request, the router inspects the container. A lock that it waits for then is someone else's.
+    // Only an unanswered start request can hold a lock for the router. Its inspections merely wait for the lock.
     const isOther = ({ id }: Reported) => !round.unanswered.has(id);
     const own = stopped.filter((container) => container.id === round.current && !isOther(container));
     const others = (await locked(stopped.filter(isOther), lockedMs)).filter(isOther);
@@ -191,7 +191,7 @@ export class DeferredStarts {
     const suspects = [...own, ...others];
     if (suspects.length <= 1) return suspects[0];
     // No user waits for a container with the status `restarting`, such as an application that exits until its
-    // database runs. Never refuse any other start, because it may come from a command.
+    // database runs. Refuse nothing if any other container is starting, because a command may have started it.
     const commanded = await this.#deps.adapter.listContainers({ status: ["created", "exited"] }, 5 * lockedMs);
     const isRepeatable = commanded?.every(({ id }) => !others.some((other) => other.id === id));
     const mayCollide = suspects.every(({ id }) => (round.collisions.get(id) ?? 0) < collisionsMax);
@@ -265,7 +265,7 @@ export class DeferredStarts {
           throw new WeaveError("ROUTER_FENCED", "another host is using this host's identity");
         round.hasCollided = false;
         for (const container of inStartOrder(containers)) if (mayGoOn()) await this.#takeTurn(container, round);
-        await this.#awaitRequests(round);
+        await this.#awaitAttempts(round);
         if (round.problem !== undefined && mayGoOn()) throw new Error(round.problem);
       }
     } finally {
@@ -273,8 +273,8 @@ export class DeferredStarts {
     }
   }
 
-  async #awaitRequests({ requests }: Round): Promise<void> {
-    await Promise.race([Promise.all(requests.values()), this.#deps.clock.sleep(turnMs)]);
+  async #awaitAttempts({ attempts }: Round): Promise<void> {
+    await Promise.race([Promise.all(attempts.values()), this.#deps.clock.sleep(turnMs)]);
   }
 
   /** Inspects the due containers, and forgets those that need no start. Returns the others. */
@@ -286,7 +286,7 @@ export class DeferredStarts {
       const isDue = container && isWaiting(container, entry.startedAt) && (await this.#needsWeave(container));
       results.set(entry, isDue && !this.#failed.has(entry.id) ? container : undefined);
     };
-    const idle = this.#due.filter(({ id }) => !round.requests.has(id));
+    const idle = this.#due.filter(({ id }) => !round.attempts.has(id));
     await Promise.all(idle.map((entry) => limited(() => inspect(entry)).catch(round.fail)));
     // An entry has no result if its start hangs, its inspection failed, or `identify` has added it meanwhile.
     const due = this.#due.flatMap((entry) => {
@@ -311,7 +311,7 @@ export class DeferredStarts {
   async #takeTurn(container: Inspected, round: Round): Promise<void> {
     const { clock, overlay } = this.#deps;
     const { id, needs, weaveNetworks } = container;
-    if (needs.length > 0) await this.#awaitRequests(round);
+    if (needs.length > 0) await this.#awaitAttempts(round);
     const rows = () => overlay.endpoints.all().filter(({ description }) => description?.id === id);
     const earlier = new Set(rows().map(({ hostInterface }) => hostInterface));
     const joined = new Promise<void>((resolve) => {
@@ -320,12 +320,12 @@ export class DeferredStarts {
         if (weaveNetworks > 0 && added.length >= weaveNetworks) resolve();
       };
     });
-    const request = this.#start(container, round)
+    const attempt = this.#start(container, round)
       .catch(round.fail)
-      .finally(() => round.requests.delete(id));
-    round.requests.set(id, request);
+      .finally(() => round.attempts.delete(id));
+    round.attempts.set(id, attempt);
     round.current = id;
-    await Promise.race([request, joined, clock.sleep(turnMs)]);
+    await Promise.race([attempt, joined, clock.sleep(turnMs)]);
     round.current = undefined;
     this.#rowsChanged = () => {};
   }
@@ -413,7 +413,7 @@ export class DeferredStarts {
 /** One run of the router's starts. All keys are container ids. */
 class Round {
   /** The attempts that are in progress, with the inspections before and after each. The promises never reject. */
-  readonly requests = new Map<string, Promise<void>>();
+  readonly attempts = new Map<string, Promise<void>>();
   /** The containers whose start request the router has sent, and Docker has not answered. */
   readonly unanswered = new Set<string>();
   /** The container whose turn it is to get its addresses. */

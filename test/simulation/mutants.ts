@@ -814,7 +814,7 @@ export const mutants: readonly Mutant[] = [
     violation: "is deferred",
     file: "features/docker/deferred-starts.ts",
     find: "!round.unanswered.has(id)",
-    replace: "!round.requests.has(id)",
+    replace: "!round.attempts.has(id)",
   },
   {
     name: "the error of a user's start counts as a rejection of the router's",
