@@ -279,7 +279,8 @@ describe("faults during the deferred starts", () => {
     const before = await addresses();
     await cutPower();
     await labKill(lab.name, "h1", "router");
-    await boot({ release });
+    // Docker waits 15 s for each call of the absent plugin, and makes seven of them one after another.
+    await boot({ release, timeoutMs: 7 * 15_000 + 110_000 });
     expect(await running()).toEqual([""]);
     await labStart(lab.name, "h1");
     await expectAllBack(before);

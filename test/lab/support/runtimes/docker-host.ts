@@ -104,6 +104,8 @@ export interface DockerOptions {
   readonly flags?: readonly string[];
   /** A command that gets the command line of dockerd as its arguments, such as `unshare --mount`. */
   readonly wrapper?: string;
+  /** How long dockerd may take until its API answers. The default is 110 s. */
+  readonly timeoutMs?: number;
 }
 
 /** Starts Docker, with any earlier daemon's state, and waits until it answers. The caller removes `directory`. */
@@ -127,8 +129,9 @@ export async function startDocker(
     `--cgroup-parent=/${basename(directory)}`,
   ];
   const daemon = lab.start(host, "sh", "-c", script, "sh", ...words, ...flags);
-  const answers = async () => (await lab.exec(host, dockerClient, "version")).status === 0;
-  await until(answers, { what: `Docker of ${host}`, everyMs: 300 });
+  // dockerd listens at once, but holds all requests until it has restored its containers.
+  const answers = async () => (await lab.exec(host, "timeout", "30", dockerClient, "version")).status === 0;
+  await until(answers, { what: `Docker of ${host}`, everyMs: 300, timeoutMs: options.timeoutMs ?? 110_000 });
   return daemon;
 }
 
