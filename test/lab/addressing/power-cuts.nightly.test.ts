@@ -4,7 +4,7 @@ import { loadavg } from "node:os";
 import { beforeAll, describe, expect, test } from "vitest";
 import { ipOf } from "../../../base/ip.ts";
 import { labKill, labStart } from "../../../weave-cli/lab/power.ts";
-import { type Box, type ContainerLab, containerLab } from "../support/container-lab.ts";
+import { type Box, type ContainerLab, containerLab, soon } from "../support/container-lab.ts";
 import { until } from "../support/mesh-lab.ts";
 import {
   type DockerOptions,
@@ -306,6 +306,7 @@ describe("faults during the deferred starts", () => {
     await reboot();
     await pollLong(isReady).toBe(true);
     expect(await running()).toEqual(expect.arrayContaining(names));
-    expect(await addresses()).toHaveLength(before.length);
+    // Docker started these containers before its API answered, so the router learns their names only now.
+    await soon(addresses).toHaveLength(before.length);
   });
 });
