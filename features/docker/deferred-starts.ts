@@ -345,10 +345,11 @@ export class DeferredStarts {
     const reason = messageIn(answer.text) ?? `status ${answer.status}`;
     const after = await this.#inspect(id);
     if (answer.status === 304 || after === undefined || !isWaiting(after, startedAt)) return;
-    // Docker stores the error of each start that it attempts. Before that it checks the container's settings, and
-    // responds with 400 if, for example, the source of a bind mount is missing. Any other error rejects the request.
-    // If the stored error has changed, it may be that of a user's start, which has overwritten ours.
-    if (answer.status !== 400 && after.error === before.error && !reason.includes(after.error)) {
+    // Docker stores the error of each start that it attempts, though a user's start may have overwritten ours since.
+    const wasAttempted = reason.includes(after.error) || reason.includes(deferral) || after.error !== before.error;
+    // Before an attempt Docker checks the container's settings, and responds with 400 if, for example, the source of a
+    // bind mount is missing. Any other error rejects the request.
+    if (!wasAttempted && answer.status !== 400) {
       this.#update({ mayStart: false });
       throw new Error(
         `Docker rejected weave's request to start ${name}: ${reason}. Run docker start ${name}, or restart Docker`,

@@ -821,7 +821,15 @@ export const mutants: readonly Mutant[] = [
     story: "a boot script whose start fails after the router's",
     violation: "Docker rejected weave's request",
     file: "features/docker/deferred-starts.ts",
-    find: " && after.error === before.error",
+    find: " || reason.includes(deferral) || after.error !== before.error",
+    replace: "",
+  },
+  {
+    name: "a start that the router has refused counts as rejected if a user's start restores the earlier error",
+    story: "a boot script whose start fails like the router's first",
+    violation: "Docker rejected weave's request",
+    file: "features/docker/deferred-starts.ts",
+    find: " || reason.includes(deferral)",
     replace: "",
   },
   {

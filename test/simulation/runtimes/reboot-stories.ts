@@ -38,11 +38,15 @@ function afterEachCut(times: readonly Millis[], work: (afterMs: Millis) => Work)
 /** Docker's API answers a little more than 2 s after a power cut, and the router's starts take about a second. */
 const duringStarts = [1_500, 2_100, 2_200, 2_300, 2_450, 2_600];
 
-/** Docker's restart of docker0 collides with the router's start of docker5, whose lock then passes to a user's start. */
-const startAfterCollision: Work = [
+const powerCutOfSix: Work = [
   [0, run("docker0", { networks: networkNames })],
   ...[1, 2, 3, 4, 5].map((at) => [500 * at, run(`docker${at}`)] as const),
   [4_000, powerCut],
+];
+
+/** Docker's restart of docker0 collides with the router's start of docker5, whose lock then passes to a user's start. */
+const startAfterCollision: Work = [
+  ...powerCutOfSix,
   [6_300, command("exit", "docker0")],
   [7_300, command("start", "docker5")],
 ];
@@ -121,5 +125,13 @@ export const rebootStories = (seed: number) => ({
   "a boot script whose start fails after the router's": runtimeScenario(seed, [
     ...startAfterCollision,
     [9_030, { kind: "refusal", after: 0 }],
+  ]),
+  // The kernel fails the router's first start of docker5, and the script's. The router's second one collides in between.
+  "a boot script whose start fails like the router's first": runtimeScenario(seed, [
+    ...powerCutOfSix,
+    [7_080, { kind: "refusal", after: 0 }],
+    [8_068, command("exit", "docker0")],
+    [8_618, command("start", "docker5")],
+    [10_350, { kind: "refusal", after: 0 }],
   ]),
 });
