@@ -304,9 +304,12 @@ describe.for([
         expect(noticedMs).toBeLessThan(15_000);
         await using later = await start(client, "probe", "web");
         // On a busy machine, Python may take seconds to start. A connection that fails has a result too.
-        await until(async () => later.since(0).length > 0, { what: "the first result of the new client" });
+        await until(async () => later.since(0).length > 0, {
+          what: "the first result of the new client",
+          timeoutMs: 15_000,
+        });
         await sleep(4_000);
-        // The client that ran through the power cut shows any outage while the new one was starting.
+        // With traffic, the client that ran through the power cut shows any outage while the new one was starting.
         const results = [...later.since(0), ...(probes?.since(cutMs + noticedMs + 1_000) ?? [])];
         expect(new Set(results.map(({ text }) => text))).toEqual(new Set(["steady"]));
         expect((await lab.sh(client, "dig +short @169.254.67.83 tasks.web")).split("\n")).toHaveLength(2);
