@@ -5,7 +5,7 @@ import { beforeAll, describe, expect, test } from "vitest";
 import { ipOf } from "../../../base/ip.ts";
 import { labKill, labStart } from "../../../weave-cli/lab/power.ts";
 import { type Box, type ContainerLab, containerLab, soon } from "../support/container-lab.ts";
-import { until } from "../support/mesh-lab.ts";
+import { commandMsMax, until } from "../support/mesh-lab.ts";
 import {
   type DockerOptions,
   dockerRelease,
@@ -280,7 +280,7 @@ describe("faults during the deferred starts", () => {
     await cutPower();
     await labKill(lab.name, "h1", "router");
     // Docker waits 15 s for each call of the absent plugin, and makes seven of them one after another.
-    await boot({ release, timeoutMs: 7 * 15_000 + 110_000 });
+    await boot({ release, timeoutMs: 7 * 15_000 + commandMsMax });
     expect(await running()).toEqual([""]);
     await labStart(lab.name, "h1");
     await expectAllBack(before);

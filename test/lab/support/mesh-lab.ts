@@ -97,7 +97,7 @@ export const launcher = process.env["WEAVE_TEST_LAUNCHER"] ?? weave;
 /** A word of `weave lab up`: the kernel carries the packets between hosts, without encryption. */
 export const trustedUnderlay = "--flag=--fast-path=trusted=10.99.0.0/16";
 /** Long: another file's lab or a build may be using the processors. */
-const commandMsMax = 110_000;
+export const commandMsMax = 110_000;
 let labsMade = 0;
 
 /** The runner of the setup and teardown steps: vitest, or a program that is not a test. */

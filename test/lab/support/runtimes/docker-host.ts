@@ -9,7 +9,7 @@ import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { run } from "../../../../host/run.ts";
 import { filterBridges } from "../host/bridged-filtering.ts";
-import { type LabProgram, type MeshLab, until } from "../mesh-lab.ts";
+import { commandMsMax, type LabProgram, type MeshLab, until } from "../mesh-lab.ts";
 
 /** By path: another client may come first. In a host it is the client of the host's release, and so is /usr/bin/docker-compose. */
 export const dockerClient = "/usr/bin/docker";
@@ -131,7 +131,7 @@ export async function startDocker(
   const daemon = lab.start(host, "sh", "-c", script, "sh", ...words, ...flags);
   // dockerd listens at once, but holds all requests until it has restored its containers.
   const answers = async () => (await lab.exec(host, "timeout", "30", dockerClient, "version")).status === 0;
-  await until(answers, { what: `Docker of ${host}`, everyMs: 300, timeoutMs: options.timeoutMs ?? 110_000 });
+  await until(answers, { what: `Docker of ${host}`, everyMs: 300, timeoutMs: options.timeoutMs ?? commandMsMax });
   return daemon;
 }
 
