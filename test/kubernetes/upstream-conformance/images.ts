@@ -28,6 +28,9 @@ for name in bash conntrack curl dash dig getent ip nc.openbsd nslookup ss wget; 
   cp --remove-destination "$program" bin/
   ldd "$program" | grep -o '/[^ ]*' | xargs cp --dereference --parents --update -t .
 done
+# The loader needs its cache for a library outside the standard directories, such as the libstdc++ of a newer GCC.
+cp /etc/ld.so.cache etc/
+chroot . /bin/dig -v
 ln -sf dash bin/sh && ln -sf nc.openbsd bin/nc
 echo "hosts: files dns" >etc/nsswitch.conf
 mkdir uploads && chmod 1777 tmp uploads
