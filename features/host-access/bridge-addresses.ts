@@ -26,7 +26,10 @@ import type { HostAccessPlatform } from "./platform.ts";
 export interface BridgeAddressesDeps extends FeatureContext {
   readonly platform: HostAccessPlatform;
   readonly networks: Networks;
-  readonly ingress: Pick<Ingress, "apply" | "applied" | "isNode" | "originsOf" | "storedOriginsOf" | "setOrigins">;
+  readonly ingress: Pick<
+    Ingress,
+    "apply" | "applied" | "declareAddresses" | "isNode" | "originsOf" | "storedOriginsOf" | "setOrigins"
+  >;
   readonly isExposed: ExposedFlag;
   readonly hostAddress: Pick<HostAddress, "allocated">;
 }
@@ -189,14 +192,16 @@ export class BridgeAddresses {
    * Gives the bridges the wanted addresses, removes those declared earlier, and announces new ones to the neighbours.
    */
   async #declare(wanted: readonly HeldAddress[]): Promise<void> {
-    const { networks, kernel } = this.#deps;
+    const { networks, ingress } = this.#deps;
     const next = new Map<string, readonly string[]>();
     const here = wanted.filter(({ network }) => networks.here().includes(network));
     for (const [network, held] of Map.groupBy(here, (address) => address.network))
       next.set(bridgeOf(network), await this.#addressesOf(network, held));
     const addresses = [...next].flatMap(([device, all]) => all.map((address) => ({ device, address })));
     const gateways = here.filter(isGateway).map(({ network }) => bridgeOf(network));
-    await kernel.set("gateway", gatewayState(addresses, gateways, this.#deps.ingress.isNode));
+    const allocated = here.map(({ cidr }) => cidr);
+    if (!(await ingress.declareAddresses("gateway", allocated, gatewayState(addresses, gateways, ingress.isNode))))
+      return;
     for (const [bridge, all] of next) {
       if (all.every((address) => this.#declared.get(bridge)?.includes(address))) continue;
       await this.#deps.platform.announceAddresses(bridge);

@@ -2,6 +2,7 @@
  * `weave expose`, `weave hide` and the host's address when things happen twice, with the real allocator, controllers and
  * rules. Real packets are in test/lab.
  */
+import { setImmediate } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { type Cidr, formatCidr, parseCidr } from "../../base/address.ts";
 import { WeaveError } from "../../base/error.ts";
@@ -35,6 +36,8 @@ class Machine {
   readonly history: { readonly addresses: readonly string[]; readonly unguarded: readonly string[] }[] = [];
   /** The host's addresses outside the mesh. */
   underlay: readonly string[] = [];
+  /** Runs while a write is on its way to the kernel. */
+  duringWrite: (() => Promise<void>) | undefined;
 
   /** Founds the mesh. */
   constructor() {
@@ -98,6 +101,7 @@ class Machine {
     };
     const set = async (owner: string, state: KernelState) => {
       if (this.refused.has(owner)) throw hostError("HOST_NETLINK_REFUSED", "the kernel refuses");
+      await this.duringWrite?.();
       this.declared.set(owner, state);
       const addresses = this.addresses();
       this.history.push({ addresses, unguarded: addresses.filter((own) => this.#rulesAbout(own).length === 0) });
@@ -246,4 +250,28 @@ test("an address gets its guard first, even if IPAM's notice of it still waits f
   machine.world.request(machine.world.node(0), { kind: "allocate", owner: hostOwner, subnet: range }, () => {});
   expect(await expose()).toHaveLength(1);
   expect(machine.unguarded()).toEqual([]);
+});
+
+test.each([
+  ["its own address", []],
+  ["a further address", [extra]],
+])("a host that leaves the mesh while it exposes %s never has that address without the guard", async (_, addresses) => {
+  for (let [moment, hasLeft] = [0, true]; hasLeft; moment++) {
+    const machine = new Machine();
+    const { expose } = await machine.launch({ isAutomatic: false });
+    let writes = 0;
+    hasLeft = false;
+    machine.duringWrite = async () => {
+      if (writes++ !== moment) return;
+      machine.world.request(machine.world.node(0), { kind: "leave" }, () => {
+        hasLeft = true;
+      });
+      machine.mesh.revisions.ipam.advance();
+      await setImmediate();
+    };
+    await expose(addresses).catch((error) => expect(error).toBeInstanceOf(WeaveError));
+    await machine.mesh.settled();
+    expect(machine.unguarded(), `write ${moment}`).toEqual([]);
+    if (!hasLeft) expect(moment).toBeGreaterThan(1);
+  }
 });

@@ -40,7 +40,7 @@ import type { HostAccessPlatform } from "./platform.ts";
 
 type HostAddressDeps = FeatureContext & {
   readonly platform: HostAccessPlatform;
-  readonly ingress: Pick<Ingress, "apply">;
+  readonly ingress: Pick<Ingress, "apply" | "declareAddresses">;
   readonly isExposed: Input<boolean>;
   readonly networks: Pick<Networks, "separate">;
   /**
@@ -232,16 +232,16 @@ export class HostAddress {
   /** The firewall rules are written before the bridge gets the address, and removed after it has lost the address. */
   async #carryOut(step: Step): Promise<void> {
     if (step.kind === "wait") return;
-    const { ingress, kernel, platform, request } = this.#deps;
+    const { ingress, platform, request } = this.#deps;
     if (step.kind === "declare" && step.address !== undefined) {
       await ingress.apply();
-      await kernel.set(this.name, stateOf(step.address, step.range));
+      if (!(await ingress.declareAddresses(this.name, [step.address], stateOf(step.address, step.range)))) return;
       await platform.announceAddresses(overlayBridge);
       this.#refusal = undefined;
       this.#inUse.set(true);
       return;
     }
-    await kernel.set(this.name, { claims });
+    await ingress.declareAddresses(this.name, [], { claims });
     this.#inUse.set(false);
     // Release the address only now, because the guard stops protecting an address that IPAM no longer lists.
     if (step.kind === "release") await request({ kind: "release", owner: hostOwner, address: undefined });

@@ -5,7 +5,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { apiError } from "../../api/error.ts";
-import { type Cidr, cidrContains, formatCidr, formatIpv4, subnetOf } from "../../base/address.ts";
+import { type Cidr, cidrContains, formatCidr, formatIpv4, isSameCidr, subnetOf } from "../../base/address.ts";
 import { utf8Encode } from "../../base/bytes.ts";
 import type { Controller } from "../../base/controller.ts";
 import { derived, type Input, Revision, Variable } from "../../base/input.ts";
@@ -15,6 +15,7 @@ import { jsonIn } from "../../base/json/values.ts";
 import { overlayBridge } from "../../host/devices/bridge.ts";
 import { bridgeOf, networkOfBridge } from "../../host/devices/network-devices.ts";
 import { mainTableRule } from "../../host/kernel/routing-rules.ts";
+import type { KernelState } from "../../host/kernel/state.ts";
 import { mainTable } from "../../host/netlink/route.ts";
 import { rangesOf } from "../../ipam-crdt/range.ts";
 import { cniPrefix, gatewayOwner, hostOwner, hostsPrefix } from "../containers/owners.ts";
@@ -92,6 +93,8 @@ export class Ingress {
   #isForwarding = false;
   /** Advances when something that is not an input may have changed: `destinations`, or the bridges' addresses. */
   readonly #requests = new Revision();
+  /** The owners of kernel state that gives a bridge an address. The kernel may not have that address yet. */
+  readonly #addressOwners = new Set<string>();
   readonly #firewalld: FirewalldWatch;
   readonly #controller: Controller;
 
@@ -143,6 +146,22 @@ export class Ingress {
   apply(): Promise<void> {
     this.#requests.advance();
     return this.applied();
+  }
+
+  /**
+   * Declares the kernel state with which `owner` puts the allocated `addresses` on bridges. Call `apply` first. The guard
+   * stays until the owner has declared a state without addresses.
+   * @returns false if IPAM has dropped one of the addresses meanwhile, as when the host leaves the mesh. Nothing is
+   * declared then, because the guard may not cover that address.
+   * @throws as `Kernel.set`
+   */
+  async declareAddresses(owner: string, addresses: readonly Cidr[], state: KernelState): Promise<boolean> {
+    const allocated = addressesOf(this.#deps)?.own.flatMap((allocation) => allocation.addresses) ?? [];
+    if (!addresses.every((address) => allocated.some((own) => isSameCidr(own, address)))) return false;
+    if (addresses.length > 0) this.#addressOwners.add(owner);
+    await this.#deps.kernel.set(owner, state);
+    if (addresses.length === 0) this.#addressOwners.delete(owner);
+    return true;
   }
 
   async #write({ addresses: held, isExposed, hasNodeRole, published }: Facts): Promise<void> {
@@ -263,10 +282,11 @@ export class Ingress {
   }
 
   /**
-   * Removes the firewall rules, unless a bridge still has an address. Asking IPAM is not enough, because IPAM does not
-   * know the bridges' addresses after the router has lost its state.
+   * Removes the firewall rules, unless a bridge has an address or is about to get one. Asking IPAM is not enough, because
+   * IPAM does not know the bridges' addresses after the router has lost its state or left the mesh.
    */
   async #removeUnlessAddressed(): Promise<void> {
+    if (this.#addressOwners.size > 0) return;
     const networks = (await this.#deps.platform.hasIngressGuard()) ? this.#deps.networks.here() : [];
     for (const network of networks) if ((await this.#deps.platform.listAddresses(bridgeOf(network))).length > 0) return;
     const tables = [ingressTable, markingTable].map((table) => ({ ...table, chains: [] }));

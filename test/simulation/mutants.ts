@@ -693,8 +693,8 @@ export const mutants: readonly Mutant[] = [
     story: "access from outside",
     violation: "without the ingress guard",
     file: "features/host-access/host-address.ts",
-    find: "      await ingress.apply();\n      await kernel.set(",
-    replace: "      await kernel.set(",
+    find: "      await ingress.apply();\n      if (!(await ingress.declareAddresses(",
+    replace: "      if (!(await ingress.declareAddresses(",
   },
   {
     name: "a host that is not exposed is open",
