@@ -9,7 +9,7 @@ import { areSameItems } from "../base/lists.ts";
 import type { Millis } from "../base/time.ts";
 import { mayOwn } from "./address-rights.ts";
 import type { AssignedAddresses } from "./assigned-addresses.ts";
-import { compareClaimAge, computeOwnership, type RingOwnership } from "./ownership.ts";
+import { compareClaimAge, computeOwnership, type RangeClaim, type RingOwnership } from "./ownership.ts";
 import {
   alignedBlocks,
   contains,
@@ -21,7 +21,7 @@ import {
   within,
   without,
 } from "./range.ts";
-import { blockSize, type Usage, usedIn } from "./record.ts";
+import { blockSize, type Usage, usedIn, versionStep } from "./record.ts";
 import type { Replica } from "./replica.ts";
 
 /** The maximum number of disputes that one step resolves. The next step continues. */
@@ -153,7 +153,8 @@ export class RingReconciler {
       // A key that only the dismissed admin admitted may be its invention.
       if (!this.#replica.authority.wasMember(claim.owners[0] as PeerKey)) return claim;
       const unused = within(older, claim).flatMap((range) => without(range, this.#assigned.usedRanges()));
-      this.#replica.assign(unused, claim.owners[0] as PeerKey, 0, claims);
+      const replaced = older.map((current) => justBefore(claim, current));
+      this.#replica.assign(unused, claim.owners[0] as PeerKey, 0, replaced);
       return without(claim, unused).map((rest) => ({ ...claim, ...rest }));
     });
     this.#repeatedIn = this.#replica.ownership;
@@ -215,4 +216,14 @@ export class RingReconciler {
     if (held.length < this.#foreign.addresses.length) this.#foreign = { ownership, addresses: held };
     return held;
   }
+}
+
+/**
+ * Returns `current` with the age that gives its transfer the place of the `voided` claim in the order of records. The void
+ * record may have replaced valid ones, which arrive again later, and which would override a transfer with a lower place.
+ * No transfer can have the place of a takeover's token, which is the first of its epoch.
+ */
+function justBefore(voided: RangeClaim, current: RangeClaim): RangeClaim {
+  const age = { epoch: voided.epoch, version: voided.version - versionStep };
+  return age.version >= 0 && compareClaimAge(age, current) > 0 ? { ...current, ...age } : current;
 }

@@ -154,6 +154,30 @@ test.each([
   expect([ownedBy(world, 1, 1), ownedBy(world, 2, 1)]).toEqual([256 - left, left]);
 });
 
+// The void token has replaced the takeover's token on its author, which gets that one back only after the seal.
+test("a dismissed admin does not regain an address that it took over, and then gave away by a void token", () => {
+  const world = started(4, small, { admins: 2 });
+  const claim = (node: number, offset: number) => {
+    const address = { address: small.address + offset, prefixLength: small.prefixLength };
+    world.request(world.node(node), { kind: "claim", owner: { container: "c", interface: "eth0" }, address });
+    world.runFor(5_000);
+  };
+  // The neighbouring address has another owner, so the takeover cannot merge the address into a larger block.
+  claim(1, 8);
+  claim(3, 9);
+  world.crash(world.node(3));
+  takeOver(world, 0, 3);
+  world.partition([0, 1, 0, 2]);
+  claim(2, 9);
+  world.roles.dismissed.add(world.keyOf(0));
+  for (const index of [0, 1, 2]) world.step(world.node(index), { kind: "members-changed" });
+  world.runFor(1_000);
+  // Node 2 stays away, so it cannot ask for its container's address again.
+  world.partition([0, 0, 1, 2]);
+  world.runFor(20_000);
+  expect([ownedBy(world, 2, 0), ownedBy(world, 2, 1)]).toEqual([1, 1]);
+});
+
 test("another admin confirms what a dismissed one wrote", () => {
   const world = started(3, small, { admins: 2 });
   for (const index of [1, 2]) allocated(world, index, "c");
