@@ -285,7 +285,7 @@ test("members that fill the ring with high epochs displace no token of an admin"
   authority.appointed.add(founder!.key);
   for (const { key } of [founder!, ...members]) authority.admitted.add(key);
   const genesis = newGenesis(crypto, range, founder!.key);
-  const kind = ringKind(genesis, authority);
+  const kind = ringKind(genesis, authority, founder!.key);
   // A small total, because 262,144 records take too long.
   const total = { ...kind.total!, records: 10, bytes: 10_240 };
   const durable = { get: () => undefined, keys: () => [] };

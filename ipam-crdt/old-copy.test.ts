@@ -20,6 +20,28 @@ function restore(world: World, index: number, meanwhile: () => void): void {
   world.start(node);
 }
 
+it.each([
+  ["keeps running", false],
+  ["restarts", true],
+])("a host that %s while its admission is void does not take its store for an old copy", (_, restarts) => {
+  const world = divided(3, small);
+  const node = world.node(2);
+  const changeAdmission = (change: "add" | "delete") => {
+    world.roles.admitted[change](world.keyOf(2));
+    for (const each of world.nodes) world.step(each, { kind: "members-changed" });
+    world.runFor(20_000);
+  };
+  for (const container of ["stays", "ends"]) allocated(world, 2, container);
+  changeAdmission("delete");
+  if (restarts) restore(world, 2, () => {});
+  world.runFor(20_000);
+  world.release(node, "ends");
+  changeAdmission("add");
+  expect(world.events.filter((line) => line.includes("store-outdated"))).toEqual([]);
+  expect(statusOf(world, 2)).toMatchObject({ withheld: [], allocations: [{ owner: { container: "stays" } }] });
+  expect([...statusOf(world, 0).usedAddresses()]).toHaveLength(1);
+});
+
 describe("an old copy of the store", () => {
   it("gives nothing twice while one neighbour lives", () => {
     const world = divided(2, small);

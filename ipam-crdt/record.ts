@@ -106,11 +106,12 @@ const adminsGroup = "admins";
  */
 const decisionsLimit = { group: "decisions", records: 64, bytes: totalLimit.bytes };
 
-export function ringKind(genesis: Genesis, authority: Authority): RecordKind<RingContent> {
+/** The rules for the records of the ring that the host `self` keeps. */
+export function ringKind(genesis: Genesis, authority: Authority, self: PeerKey): RecordKind<RingContent> {
   return {
     name: ringKindName,
     read: (envelope) => read(genesis, envelope),
-    mayWrite: (record, set) => mayWrite(authority, record, set),
+    mayWrite: (record, set) => mayWrite(authority, self, record, set),
     rivalsMax: 8,
     covering: {
       groupOf: ({ value }) => (namesOwner(value) ? "tokens" : "hosts"),
@@ -188,10 +189,12 @@ export function decisionsIn(set: RecordSet<RingContent>): readonly RingRecord[] 
 }
 
 /** Whether the record's author may write it. A new seal can turn the answer to false, so call `reviewAuthors` then. */
-function mayWrite(authority: Authority, record: RingRecord, set: RecordSet<RingContent>): boolean {
+function mayWrite(authority: Authority, self: PeerKey, record: RingRecord, set: RecordSet<RingContent>): boolean {
   const { id, key, author, value } = record;
   if (value.kind === "seal") return authority.isAdmin(author);
-  if (value.kind === "usage") return authority.wasMember(author);
+  // A host keeps its own usage record while its admission is void. If it got that record back from others after a new
+  // admission, it would conclude that its store is an old copy (store-check.ts).
+  if (value.kind === "usage") return authority.wasMember(author) || (author === self && set.at(key).length > 0);
   const isStored = set.at(key).some((stored) => stored.id === id);
   if (value.kind === "transfer") {
     // A transfer to a peer that was never a member would take the addresses out of the mesh.

@@ -65,7 +65,7 @@ function ring() {
   for (const { key } of [hosts.admin, hosts.successor]) roles.appointed.add(key);
   for (const { key } of [hosts.admin, hosts.successor, hosts.member]) roles.admitted.add(key);
   const deps = { crypto, identity: identity(9), durable: { get: () => undefined, keys: () => [] } };
-  const set = new RecordSet(ringKind(genesis, roles), deps, genesis.meshId);
+  const set = new RecordSet(ringKind(genesis, roles, deps.identity.key), deps, genesis.meshId);
   set.setTime(versionMax);
   const offer = (facts: Facts) => set.merge(encodeRecords([signed(facts)]));
   const has = (facts: Facts) => [...set.records()].some(({ id }) => id === signed(facts).id);

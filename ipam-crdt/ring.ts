@@ -34,7 +34,7 @@ export class Ring {
   constructor(genesis: Genesis, deps: RecordSetDeps, authority: Authority) {
     this.genesis = genesis;
     this.#identity = deps.identity;
-    this.records = new RecordSet(ringKind(genesis, authority), deps, genesis.meshId);
+    this.records = new RecordSet(ringKind(genesis, authority, deps.identity.key), deps, genesis.meshId);
   }
 
   merge(payload: Uint8Array): RecordChanges<RingContent> {
