@@ -61,11 +61,11 @@ export function reachedFrom(graph: Graph, start: PeerKey): ReadonlySet<PeerKey> 
 
 /**
  * Lets time pass until links have rested for a while: in a mesh that is not full a host that has no room for a target
- * is tried again now and then, and a full mesh has no such excuse.
+ * is tried again now and then, and a full mesh has no such excuse. `mayChange` is for a caller that knows another reason.
  */
-export function awaitRest(world: World): void {
+export function awaitRest(world: World, mayChange = world.isLimited): void {
   const end = world.time.now + restWithinMs;
-  while (world.isLimited && !areLinksAtRest(world)) {
+  while (mayChange && !areLinksAtRest(world)) {
     if (world.time.now >= end) {
       world.violate("links do not come to rest");
       return;

@@ -105,8 +105,10 @@ function checkAllReachEachOther(world: World): void {
 /** On a settled topology every host gets every broadcast, and no copy is sent in vain. */
 function checkBroadcasts(world: World): void {
   const components = componentsOf(world);
+  // Without a public host, homes connect over the direct paths that the frames of the last check have opened.
+  const areOnlyHomes = world.runningHosts.every(({ launch }) => launch.nat);
   for (let round = 0; round < broadcastRounds; round++) {
-    awaitRest(world);
+    awaitRest(world, world.isLimited || areOnlyHomes);
     for (const [host, component] of components) {
       const broadcast = host.twin.flood(round);
       const missed = component.filter((other) => other !== host && !broadcast.received.has(other.twin));
