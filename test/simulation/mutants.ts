@@ -818,10 +818,10 @@ export const mutants: readonly Mutant[] = [
   },
   {
     name: "the error of a user's start counts as a rejection of the router's",
-    story: "a boot script whose start fails after the router's",
+    story: "a boot script whose start fails with another error than the router's",
     violation: "Docker rejected weave's request",
     file: "features/docker/deferred-starts.ts",
-    find: " || reason.includes(deferral) || after.error !== before.error",
+    find: " || after.error !== before.error",
     replace: "",
   },
   {

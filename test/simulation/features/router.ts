@@ -135,7 +135,7 @@ export class FeatureRouter {
     if (machine.refusesAfter === undefined || machine.refusesAfter-- > 0) return;
     machine.refusesAfter = undefined;
     this.#site.world.count("change refused");
-    throw hostError(code, "the model refuses this change");
+    throw hostError(code, `the model refuses this change of ${code === "HOST_NETLINK_REFUSED" ? "a device" : "rules"}`);
   }
 
   #table(ended: readonly string[]): EndpointTable {

@@ -134,4 +134,11 @@ export const rebootStories = (seed: number) => ({
     [8_618, command("start", "docker5")],
     [10_350, { kind: "refusal", after: 0 }],
   ]),
+  // The kernel refuses rules in the router's start of docker5, and a device in the script's, which has waited for the lock.
+  "a boot script whose start fails with another error than the router's": runtimeScenario(seed, [
+    ...powerCutOfSix,
+    [7_060, command("start", "docker5")],
+    [7_080, { kind: "refusal", after: 0 }],
+    [7_340, { kind: "refusal", after: 3 }],
+  ]),
 });

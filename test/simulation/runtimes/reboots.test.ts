@@ -50,6 +50,7 @@ describe.each(isFull ? releases : releases.slice(0, 1))("$release", ({ seed }) =
     "a boot script that waits for a start that the router refuses",
     "a boot script whose start fails after the router's",
     "a boot script whose start fails like the router's first",
+    "a boot script whose start fails with another error than the router's",
     "a user starts and stops a container that waits",
   ] as const)("%s: the right containers run", async (story) => {
     await play(story);
