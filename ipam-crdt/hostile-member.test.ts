@@ -18,9 +18,19 @@ import { encodeContent, ringKind, ringKindName } from "./record.ts";
 import { genesisKey } from "./replica.ts";
 import { Ring } from "./ring.ts";
 import { allAdmins, Roles } from "./testing/roles.ts";
-import { addressIn, allocated, divided, eject, range, small, started, takeOver } from "./testing/started-world.ts";
+import {
+  addressIn,
+  allocated,
+  divided,
+  eject,
+  ownedBy,
+  range,
+  small,
+  started,
+  takeOver,
+} from "./testing/started-world.ts";
 import { MemoryDisk, type World, type WorldNode } from "./testing/world.ts";
-import { encodeRingDelta } from "./wire.ts";
+import { encodeIpamMessage, encodeRingDelta } from "./wire.ts";
 
 const member = deriveIdentity(crypto, seededRandom(77).bytes(32));
 const invented = (at: number): PeerKey =>
@@ -189,6 +199,30 @@ test("a host that joins takes no ring that a member invented", () => {
   expect(joiner.ipam?.status().meshId).toBeUndefined();
   world.runFor(10_000);
   expect(joiner.ipam?.status().meshId).toEqual(world.node(0).ipam?.status().meshId);
+});
+
+// The token replaces the victim's record of its donation, so after the seal the victim briefly takes the block for its own.
+test("a stolen admin's void token does not make a member give away addresses that it receives later", () => {
+  const world = started(4, small);
+  const donate = (giver: number, receiver: number) => {
+    const payload = encodeIpamMessage(undefined, { kind: "space-request", number: 0, ...small });
+    world.step(world.node(giver), { kind: "unicast", source: world.keyOf(receiver), payload });
+    world.runFor(10_000);
+  };
+  world.runFor(4_000);
+  donate(0, 1);
+  donate(1, 2);
+  for (const keys of [world.roles.admitted, world.roles.appointed]) keys.add(member.key);
+  world.partition([0, 1, 0, 0]);
+  const stolen = token(small.address + 192, 26, world.keyOf(3));
+  attack(world, member, [{ content: stolen, epoch: 0, version: 1_600 }], [world.node(1)]);
+  expect(ownedBy(world, 3, 1)).toBe(64);
+  world.roles.dismissed.add(member.key);
+  for (const node of world.nodes) world.step(node, { kind: "members-changed" });
+  world.partition([0, 0, 0, 0]);
+  world.runFor(30_000);
+  donate(2, 1);
+  expect([1, 2, 3].map((node) => ownedBy(world, node))).toEqual([96, 32, 0]);
 });
 
 /** The second node succeeds the founder. */

@@ -153,7 +153,8 @@ export class RingReconciler {
       // A key that only the dismissed admin admitted may be its invention.
       if (!this.#replica.authority.wasMember(claim.owners[0] as PeerKey)) return claim;
       const unused = within(older, claim).flatMap((range) => without(range, this.#assigned.usedRanges()));
-      const replaced = older.map((current) => justBefore(claim, current));
+      // Only the age of our own record can be trusted: a stolen admin could choose one that overrides later transfers.
+      const replaced = claim.author === identity.key ? older.map((current) => justBefore(claim, current)) : older;
       this.#replica.assign(unused, claim.owners[0] as PeerKey, 0, replaced);
       return without(claim, unused).map((rest) => ({ ...claim, ...rest }));
     });
@@ -219,9 +220,9 @@ export class RingReconciler {
 }
 
 /**
- * Returns `current` with the age that gives its transfer the place of the `voided` claim in the order of records. The void
- * record may have replaced valid ones, which arrive again later, and which would override a transfer with a lower place.
- * No transfer can have the place of a takeover's token, which is the first of its epoch.
+ * Returns `current` as if it were one step older than `voided`, so that the transfer that follows it is as new as the
+ * void record. That record may have replaced valid ones, which other hosts send again, and which would override an older
+ * transfer. If `voided` comes from a takeover, `current` stays as it is, because no transfer can begin an epoch.
  */
 function justBefore(voided: RangeClaim, current: RangeClaim): RangeClaim {
   const age = { epoch: voided.epoch, version: voided.version - versionStep };
