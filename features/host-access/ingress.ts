@@ -150,7 +150,7 @@ export class Ingress {
 
   /**
    * Declares the kernel state with which `owner` puts the allocated `addresses` on bridges. Call `apply` first. The guard
-   * stays until the owner has declared a state without addresses.
+   * is not removed until the owner has declared a state without addresses.
    * @returns false if IPAM has dropped one of the addresses meanwhile, as when the host leaves the mesh. Nothing is
    * declared then, because the guard may not cover that address.
    * @throws as `Kernel.set`

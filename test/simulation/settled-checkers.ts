@@ -105,7 +105,7 @@ function checkAllReachEachOther(world: World): void {
 /** On a settled topology every host gets every broadcast, and no copy is sent in vain. */
 function checkBroadcasts(world: World): void {
   const components = componentsOf(world);
-  // Without a public host, homes connect over the direct paths that the frames of the last check have opened.
+  // Without a public host, homes connect over the direct paths that `checkAllReachEachOther` has just opened.
   const areOnlyHomes = world.runningHosts.every(({ launch }) => launch.nat);
   for (let round = 0; round < broadcastRounds; round++) {
     awaitRest(world, world.isLimited || areOnlyHomes);
