@@ -41,6 +41,7 @@ import { protocolVersion } from "../../mesh/wire.ts";
 import { duplicateWarnings } from "./duplicate-warnings.ts";
 import { exclusionOf } from "./exclusion.ts";
 import { describeIpam } from "./ipam-text.ts";
+import { lostAddressWarnings } from "./lost-address-warnings.ts";
 import { otherMeshesView, otherMeshWarning } from "./other-meshes-view.ts";
 import { type HostWithName, knownHosts } from "./peer-lookup.ts";
 import type { RouterStatus } from "./router-status.ts";
@@ -156,6 +157,7 @@ function warningsOf(
       "the reverse proxy on this host does not report its clients' addresses, so a single unauthenticated client can lock out all hosts that connect through it. Add `proxy_protocol on` in nginx, or `send-proxy` in HAProxy (docs/guides/https.md)",
     );
   add("addresses", duplicateWarnings(ipam.duplicates(), hostLabelsIn(status)));
+  add("addresses", lostAddressWarnings(ipam, hostLabelsIn(status)));
   if (ipam.takeoverAwaits.length > 0) add("addresses", takeoverWaitText(ipam.takeoverAwaits.map(hostLabelsIn(status))));
   const [disputed] = ipam.disputed;
   if (disputed)
