@@ -44,6 +44,9 @@ const pendingMax = 4_096;
 /** The maximum number of peers that an error message lists by name. */
 const namedMax = 4;
 
+/** How many blocks with addresses that other members use are searched for a free address, after the first. */
+const listedBlocksMax = 16;
+
 /** How many blocks are compared to find the emptiest. Few, because rating a block reads all addresses in use. */
 const blocksComparedMax = 16;
 /**
@@ -267,14 +270,31 @@ export class Allocator {
    * Picks a free address of this host within `windows`. Addresses whose ownership an admin has confirmed come first.
    * The others were given by a member, which can give addresses unasked, and take them back once a container uses one.
    */
-  #pick(windows: readonly Range[], { now, isCautious }: Moment): Ipv4 | undefined {
+  #pick(windows: readonly Range[], moment: Moment): Ipv4 | undefined {
     const pickFrom = (ours: readonly Range[]) =>
-      this.#assigned.pick(
+      this.#pickUnlisted(
         this.#usable(windows).flatMap((window) => within(ours, window)),
-        now,
-        isCautious ? this.#options.random : undefined,
+        moment,
       );
     return pickFrom(this.#replica.confirmed()) ?? pickFrom(this.#replica.owned());
+  }
+
+  /**
+   * Picks an address of `ours` that no other member's usage record lists. A member uses our addresses after a void or a
+   * mistaken takeover, until it has asked for each of them. But its record may lie, so it cannot block all addresses.
+   */
+  #pickUnlisted(ours: readonly Range[], { now, isCautious }: Moment): Ipv4 | undefined {
+    const pickFrom = (ranges: readonly Range[]) =>
+      this.#assigned.pick(ranges, now, isCautious ? this.#options.random : undefined);
+    const first = pickFrom(ours);
+    let [candidates, address] = [ours, first];
+    for (let skipped = 0; address !== undefined && skipped <= listedBlocksMax; skipped++) {
+      const listed = this.#replica.usedByOthersNear(address);
+      if (!isWithinAny(listed, address)) return address;
+      candidates = candidates.flatMap((range) => without(range, listed));
+      address = pickFrom(candidates);
+    }
+    return first;
   }
 
   #claim(moment: Moment, claim: ClaimRequest): IpamReply | undefined {

@@ -14,7 +14,7 @@ import { encodeRecords, signRecord } from "../gossip/signed-record.ts";
 import { decodeGenesis, type Genesis, newGenesis } from "./genesis.ts";
 import { computeOwnership, type RangeClaim } from "./ownership.ts";
 import type { RingContent, RingRecord } from "./record.ts";
-import { encodeContent, ringKind, ringKindName } from "./record.ts";
+import { blockSize, encodeContent, ringKind, ringKindName } from "./record.ts";
 import { genesisKey } from "./replica.ts";
 import { Ring } from "./ring.ts";
 import { allAdmins, Roles } from "./testing/roles.ts";
@@ -334,4 +334,15 @@ test("members that fill the ring with high epochs displace no token of an admin"
     set.merge(encodeRecords(records));
   }
   expect(["admins", ...members.map(({ key }) => key)].map((group) => set.usage(group).records)).toEqual([6, 2, 2]);
+});
+
+test("a member that lists all addresses as used does not keep another host from assigning its own", () => {
+  const world = divided(2, small);
+  const full = { usedLow: 0xffff_ffff, usedHigh: 0xffff_ffff };
+  const blocks = [0, 1, 2, 3].map((index) => ({ start: small.address + index * blockSize, ...full }));
+  const usage = { kind: "usage", floating: [], borrowed: [], blocks } as const;
+  world.crash(world.node(1));
+  attack(world, world.node(1).identity, [{ content: usage, version: 100 }], [world.node(0)]);
+  expect(world.node(0).ipam?.status().usedAddresses()).toHaveLength(256);
+  for (const container of ["a", "b"]) expect(allocated(world, 0, container).ok).toBe(true);
 });

@@ -3,7 +3,7 @@
  * is persisted in the same step (outbox.ts). If a record arrives that this host signed but does not know, the store was
  * restored from a backup. `takeNewerUsage` reports that (store-check.ts).
  */
-import type { Cidr } from "../base/address.ts";
+import type { Cidr, Ipv4 } from "../base/address.ts";
 import { assert } from "../base/assert.ts";
 import { bytesEqual } from "../base/bytes.ts";
 import type { PeerKey } from "../base/host-id.ts";
@@ -304,6 +304,18 @@ export class Replica {
     const blocks = this.ring?.usageOf(host)?.blocks ?? [];
     const near = blocks.filter(({ start }) => overlaps({ start, end: start + blockSize }, window));
     return within(mergeRanges(near.flatMap(usedIn).map((start) => ({ start, end: start + 1 }))), window);
+  }
+
+  /**
+   * Returns the addresses in the block of `address` that other unconfined members use, by their usage records. A confined
+   * host has no say about addresses that it does not own. Cost: O(blocks of all usage records).
+   */
+  usedByOthersNear(address: Ipv4): readonly Range[] {
+    const start = address - (address % blockSize);
+    const others = this.authority
+      .members()
+      .filter(({ peer }) => peer !== this.identity.key && this.authority.termsOf(peer).networks === undefined);
+    return mergeRanges(others.flatMap(({ peer }) => this.usedBy(peer, { start, end: start + blockSize })));
   }
 
   /** Returns the undisputed ranges that this host owns. */

@@ -1,9 +1,10 @@
-/** Two separated admins take the addresses of one removed host and assign them. Afterwards the status names each duplicate. */
+/** Separated admins disagree about the addresses of a removed host. Afterwards the status names each address that is affected. */
 
 import { expect, it } from "vitest";
-import { type Cidr, parseCidr } from "../../base/address.ts";
+import { type Cidr, formatIpv4, parseCidr } from "../../base/address.ts";
 import type { RouterRequest } from "../../router/core/core-types.ts";
 import { duplicateWarnings } from "../../router/status/duplicate-warnings.ts";
+import { lostAddressWarnings } from "../../router/status/lost-address-warnings.ts";
 import { hostLabelsIn } from "../../router/status/status-view.ts";
 import { alike, runningFor } from "./by-hand.ts";
 import type { Host } from "./host.ts";
@@ -80,4 +81,39 @@ it("the last record of a removed host makes no duplicate of an address that is a
   ask(h1, { kind: "claim", owner: ownerOf("new"), address });
   expect(h3.ipam!.usedAddresses().filter((used) => used === address.address)).toHaveLength(2);
   expect(warningsOn(h3)).toEqual([]);
+});
+
+it("a host whose removal is void does not assign an address that a container got meanwhile", () => {
+  const { world, ask, attach, hosts } = meshOf();
+  const [h1, , h3, h4] = hosts;
+  const lostOn = ({ router }: Host) => lostAddressWarnings(router!.status().ipam, hostLabelsIn(router!.status()));
+  const addressesOn = ({ ipam }: Host) => ipam!.allocations.flatMap(({ addresses }) => addresses);
+  const [old] = addressesOn(h4) as [Cidr];
+  for (const other of [0, 2, 3, 4]) {
+    world.cut(1, other);
+    world.cut(other, 1);
+  }
+  h4.powerCut(false);
+  ask(h1, { kind: "eject", peer: h4.identity.key, name: h4.name, releaseSeconds: 0 });
+  world.run(10_000);
+  // h4 would assign this address next.
+  ask(h3, { kind: "claim", owner: ownerOf("meanwhile"), address: { ...old, address: old.address + 1 } });
+  expect(lostOn(h3)).toEqual([]);
+  world.operator.start({ kind: "recover", host: 1, dismisses: true });
+  world.run(5_000);
+  for (const other of [0, 2, 3, 4]) {
+    world.repair(1, other);
+    world.repair(other, 1);
+  }
+  world.run(60_000);
+  expect(lostOn(h3)).toEqual([expect.stringContaining(`belong to h4 (${formatIpv4(old.address + 1)})`)]);
+
+  h3.kill();
+  h4.start();
+  world.run(15_000);
+  attach(h4, "new", "10.32.4.0/24");
+  h3.start();
+  world.run(30_000);
+  expect([...warningsOn(h3), ...lostOn(h3)]).toEqual([]);
+  expect(h3.ipam?.ownerOf(old.address + 1)).toBe(h3.identity.key);
 });
