@@ -229,7 +229,9 @@ export class Allocator {
     const ours = within(preferred ?? [rangeOfCidr(subnet)], givable(subnet)).flatMap((window) =>
       this.#ownedWithin(window),
     );
-    let address = this.#assigned.leasedTo(leaseKey, ours) ?? pickIn(preferred);
+    const leased = this.#assigned.leasedTo(leaseKey, ours);
+    const isLeaseUsable = leased !== undefined && !isWithinAny(this.#replica.usedByOthersNear(leased), leased);
+    let address = isLeaseUsable ? leased : pickIn(preferred);
     if (address === undefined && preferred && this.#awaitsSpaceIn(preferred, moment)) return undefined;
     if (preferred) address ??= this.#assigned.pickLeased(ours, moment.now);
     for (let from = 1; from < avoid.length; from++) address ??= pickIn(preferredIn(subnet, avoid.slice(from).flat()));

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { type Cidr, type Ipv4, parseCidr } from "../base/address.ts";
 import type { IpamReply, IpamRequest } from "./ipam-types.ts";
-import { divided } from "./testing/started-world.ts";
+import { divided, takeOver } from "./testing/started-world.ts";
 import type { World } from "./testing/world.ts";
 
 const tiny = parseCidr("10.9.0.0/28") as Cidr;
@@ -73,3 +73,22 @@ test.each([0, 1])(
     expect([undefined, address]).not.toContain(allocate(world, 0, "second", "web"));
   },
 );
+
+test("a container does not get its leased address while another host uses it after a takeover that became void", () => {
+  const world = divided(3, parseCidr("10.9.0.0/24") as Cidr, { admins: 2 });
+  const address = startAndStop(world, 2, "web");
+  world.crash(world.node(2));
+  world.partition([0, 1, 0]);
+  takeOver(world, 0, 2);
+  ask(world, 0, { kind: "claim", owner: ownerOf("meanwhile"), address: { address, prefixLength: 24 } });
+  world.roles.ejected.clear();
+  world.roles.dismissed.add(world.keyOf(0));
+  for (const index of [0, 1]) world.step(world.node(index), { kind: "members-changed" });
+  world.partition([0, 0, 0]);
+  world.runFor(20_000);
+  world.crash(world.node(0));
+  world.start(world.node(2));
+  world.runFor(5_000);
+  expect(world.node(2).ipam?.status().ownerOf(address)).toBe(world.keyOf(2));
+  expect(allocate(world, 2, "second", "web")).toSatisfy((given) => given !== undefined && given !== address);
+});
