@@ -44,7 +44,7 @@ const pendingMax = 4_096;
 /** The maximum number of peers that an error message lists by name. */
 const namedMax = 4;
 
-/** How many blocks with addresses that other members use are searched for a free address, after the first. */
+/** How many more picks are tried after one that another member's usage record lists. Each skips up to a block. */
 const listedBlocksMax = 16;
 
 /** How many blocks are compared to find the emptiest. Few, because rating a block reads all addresses in use. */
@@ -283,7 +283,8 @@ export class Allocator {
 
   /**
    * Picks an address of `ours` that no other member's usage record lists. A member uses our addresses after a void or a
-   * mistaken takeover, until it has asked for each of them. But its record may lie, so it cannot block all addresses.
+   * mistaken takeover, until it has asked for each of them. A record may lie, so a listed address is
+   * picked if the search finds no other.
    */
   #pickUnlisted(ours: readonly Range[], { now, isCautious }: Moment): Ipv4 | undefined {
     const pickFrom = (ranges: readonly Range[]) =>

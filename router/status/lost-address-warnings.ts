@@ -18,6 +18,6 @@ export function lostAddressWarnings(ipam: IpamStatus, label: (host: PeerKey) => 
     const [first, ...more] = byOwner.get(key) ?? [];
     if (reachable || first === undefined) return [];
     const addresses = formatIpv4(first) + (more.length === 0 ? "" : ` and ${more.length} more`);
-    return `this host uses addresses that belong to ${label(key)} (${addresses}), so other hosts cannot reach them. Reconnect ${label(key)}, or remove it with weave host rm --now if it is permanently offline`;
+    return `this host uses addresses that belong to ${label(key)} (${addresses}), so other hosts drop packets from these addresses. Reconnect ${label(key)}, or remove it with weave host rm --now if it is permanently offline`;
   });
 }
