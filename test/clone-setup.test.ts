@@ -77,6 +77,12 @@ test.for(["--help", "lab --help", "version", "prepare /run/keys/mesh a.example.c
   },
 );
 
+test("a step that ends at once does not wait for ever for its progress display", async () => {
+  const script = `log=$1/step.log; . "$0/deploy/clone/steps.sh"; trap 'exit 130' TERM
+    for round in $(seq 100); do step "round $round" true; done`;
+  await run("timeout", ["--signal=KILL", "60", "sh", "-ec", script, installation, directory], { timeoutMs });
+});
+
 test.for([
   ["succeeds", "touch package-lock.json; ./weave version", 0],
   ["fails", `${replacing("/usr/bin/make", "#!/bin/sh\ntouch build/object; exit 1")}; ./weave --install`, 69],

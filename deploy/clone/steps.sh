@@ -19,7 +19,8 @@ step() {
   ticker=$!
   status=0
   "$@" >>"$log" 2>&1 </dev/null || status=$?
-  kill "$ticker" 2>/dev/null || true
+  # A subshell loses a signal that arrives before it has reset this shell's traps, so repeat the signal.
+  while kill "$ticker" 2>/dev/null; do sleep 0.02; done
   wait "$ticker" 2>/dev/null || true
   files=
   [ "$status" != 0 ] || return 0
