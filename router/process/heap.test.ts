@@ -7,12 +7,13 @@ const megabyte = 1 << 20;
 
 /** A process of 80 MB with 15 MB of live objects. Each call returns what the keeper did. */
 function keptHeap() {
-  const heap = { used: 20, resident: 90, busyMs: 0 };
+  const heap = { used: 20, resident: 90, busyMs: 0, cpuWaitMs: 0 };
   let done = "nothing";
   const keeper = heapKeeper({
     used: () => heap.used * megabyte,
     resident: () => heap.resident * megabyte,
     busyMs: () => heap.busyMs,
+    cpuWaitMs: () => heap.cpuWaitMs,
     collect() {
       done = "collected";
       heap.used = 15;
@@ -39,6 +40,12 @@ test("is compacted after the launch and after growth, but only while the router 
   // The kernel takes pages of files, and the heap then grows by as much.
   expect(await after("check", { resident: 60 })).toBe("nothing");
   expect(await after("check", { resident: 80 })).toBe("compacted");
+});
+
+test("is not compacted while the router has work but waits for a processor", async () => {
+  const after = keptHeap();
+  expect(await after("check", { busyMs: 300, cpuWaitMs: 9_000 })).toBe("nothing");
+  expect(await after("check", { busyMs: 350, cpuWaitMs: 9_100 })).toBe("compacted");
 });
 
 test("is compacted at most once in ten minutes for small growth, but at once for large growth", async () => {

@@ -5,6 +5,7 @@
  */
 import type { Millis } from "../../base/time.ts";
 import { loadAddon } from "../../host/addon.ts";
+import { openCpuWait } from "./cpu-wait.ts";
 
 export interface Heap {
   /** Returns the bytes used by JavaScript objects, garbage included. */
@@ -13,6 +14,8 @@ export interface Heap {
   resident(): number;
   /** The processor time of the process so far. */
   busyMs(): Millis;
+  /** The time for which the router has waited for a processor so far. */
+  cpuWaitMs(): Millis;
   /** Runs a full garbage collection, which blocks the process. The freed memory stays in the heap. */
   collect(): void;
   /** Collects garbage and returns the free pages to the kernel, without blocking the process. */
@@ -27,7 +30,11 @@ export interface HeapKeeper {
 }
 
 const checkEveryMs: Millis = 15_000;
-/** A router that uses more CPU time than this between two checks counts as busy. An idle router uses a tenth of it. */
+/**
+ * A router that uses or waits for a processor for longer than this between two checks counts as busy. An idle router
+ * uses a tenth of it. The wait counts because a router on an overloaded machine gets little CPU time however much work
+ * it has, and V8's helper threads would take most of that time for the compaction.
+ */
 const quietMsMax: Millis = 0.03 * checkEveryMs;
 const growthBytesMin = 4 << 20;
 /**
@@ -55,6 +62,7 @@ const keeper =
       const { user, system } = process.cpuUsage();
       return (user + system) / 1_000;
     },
+    cpuWaitMs: openCpuWait(),
     collect: () => gc({ execution: "sync", type: "major", flavor: "regular" }),
     compact: compactHeap,
   });
@@ -89,14 +97,16 @@ export function heapKeeper(heap: Heap): HeapKeeper {
   let used = 0;
   /** The resident set size in bytes after the last compaction. */
   let resident = 0;
-  let busyMs = 0;
+  /** The time that the router had used or waited for a processor at the last check. */
+  let runnableMs = 0;
   /** The remaining time in which small growth is left alone. */
   let pauseMs = 0;
   return {
     async check() {
       pauseMs -= checkEveryMs;
-      const isQuiet = heap.busyMs() - busyMs <= quietMsMax;
-      busyMs = heap.busyMs();
+      const runnableMsBefore = runnableMs;
+      runnableMs = heap.busyMs() + heap.cpuWaitMs();
+      const isQuiet = runnableMs - runnableMsBefore <= quietMsMax;
       // Lower the baseline if the process has shrunk, as when the kernel evicts pages of the executable. Otherwise the
       // shrinkage would hide an equal growth of the heap.
       resident = Math.min(resident, heap.resident());
