@@ -44,7 +44,10 @@ const pendingMax = 4_096;
 /** The maximum number of peers that an error message lists by name. */
 const namedMax = 4;
 
-/** How many more picks are tried after one that another member's usage record lists. Each skips up to a block. */
+/**
+ * The maximum number of retries after picking an address that another member's usage record lists. Each retry skips
+ * the listed addresses of one block.
+ */
 const listedBlocksMax = 16;
 
 /** How many blocks are compared to find the emptiest. Few, because rating a block reads all addresses in use. */

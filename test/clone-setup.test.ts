@@ -77,7 +77,7 @@ test.for(["--help", "lab --help", "version", "prepare /run/keys/mesh a.example.c
   },
 );
 
-test("a step that ends at once does not wait for ever for its progress display", async () => {
+test("a step that finishes immediately does not hang", async () => {
   const script = `log=$1/step.log; . "$0/deploy/clone/steps.sh"; trap 'exit 130' TERM
     for round in $(seq 100); do step "round $round" true; done`;
   await run("timeout", ["--signal=KILL", "60", "sh", "-ec", script, installation, directory], { timeoutMs });

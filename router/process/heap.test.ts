@@ -7,12 +7,12 @@ const megabyte = 1 << 20;
 
 /** A process of 80 MB with 15 MB of live objects. Each call returns what the keeper did. */
 function keptHeap() {
-  const heap = { used: 20, resident: 90, busyMs: 0, cpuWaitMs: 0 };
+  const heap = { used: 20, resident: 90, cpuMs: 0, cpuWaitMs: 0 };
   let done = "nothing";
   const keeper = heapKeeper({
     used: () => heap.used * megabyte,
     resident: () => heap.resident * megabyte,
-    busyMs: () => heap.busyMs,
+    cpuMs: () => heap.cpuMs,
     cpuWaitMs: () => heap.cpuWaitMs,
     collect() {
       done = "collected";
@@ -35,17 +35,17 @@ test("is compacted after the launch and after growth, but only while the router 
   const after = keptHeap();
   expect(await after("check")).toBe("compacted");
   expect(await after("check", { resident: 81 })).toBe("nothing");
-  expect(await after("check", { resident: 100, busyMs: 2_000 })).toBe("nothing");
-  expect(await after("check", { busyMs: 2_100 })).toBe("compacted");
+  expect(await after("check", { resident: 100, cpuMs: 2_000 })).toBe("nothing");
+  expect(await after("check", { cpuMs: 2_100 })).toBe("compacted");
   // The kernel takes pages of files, and the heap then grows by as much.
   expect(await after("check", { resident: 60 })).toBe("nothing");
   expect(await after("check", { resident: 80 })).toBe("compacted");
 });
 
-test("is not compacted while the router has work but waits for a processor", async () => {
+test("is not compacted while the router has work but waits for a CPU", async () => {
   const after = keptHeap();
-  expect(await after("check", { busyMs: 300, cpuWaitMs: 9_000 })).toBe("nothing");
-  expect(await after("check", { busyMs: 350, cpuWaitMs: 9_100 })).toBe("compacted");
+  expect(await after("check", { cpuMs: 300, cpuWaitMs: 9_000 })).toBe("nothing");
+  expect(await after("check", { cpuMs: 350, cpuWaitMs: 9_100 })).toBe("compacted");
 });
 
 test("is compacted at most once in ten minutes for small growth, but at once for large growth", async () => {

@@ -12,9 +12,9 @@ export interface Heap {
   used(): number;
   /** Returns the resident set size of the process, in bytes. */
   resident(): number;
-  /** The processor time of the process so far. */
-  busyMs(): Millis;
-  /** The time for which the router has waited for a processor so far. */
+  /** Returns the total CPU time of the process. */
+  cpuMs(): Millis;
+  /** Returns the total time that the main thread has waited for a CPU. */
   cpuWaitMs(): Millis;
   /** Runs a full garbage collection, which blocks the process. The freed memory stays in the heap. */
   collect(): void;
@@ -31,7 +31,7 @@ export interface HeapKeeper {
 
 const checkEveryMs: Millis = 15_000;
 /**
- * A router that uses or waits for a processor for longer than this between two checks counts as busy. An idle router
+ * A router that uses or waits for a CPU for longer than this between two checks counts as busy. An idle router
  * uses a tenth of it. The wait counts because a router on an overloaded machine gets little CPU time however much work
  * it has, and V8's helper threads would take most of that time for the compaction.
  */
@@ -58,7 +58,7 @@ const keeper =
   heapKeeper({
     used: () => process.memoryUsage().heapUsed,
     resident: () => process.memoryUsage.rss(),
-    busyMs() {
+    cpuMs() {
       const { user, system } = process.cpuUsage();
       return (user + system) / 1_000;
     },
@@ -97,7 +97,7 @@ export function heapKeeper(heap: Heap): HeapKeeper {
   let used = 0;
   /** The resident set size in bytes after the last compaction. */
   let resident = 0;
-  /** The time that the router had used or waited for a processor at the last check. */
+  /** The sum of CPU time and time spent waiting for a CPU, as of the last check. */
   let runnableMs = 0;
   /** The remaining time in which small growth is left alone. */
   let pauseMs = 0;
@@ -105,7 +105,7 @@ export function heapKeeper(heap: Heap): HeapKeeper {
     async check() {
       pauseMs -= checkEveryMs;
       const runnableMsBefore = runnableMs;
-      runnableMs = heap.busyMs() + heap.cpuWaitMs();
+      runnableMs = heap.cpuMs() + heap.cpuWaitMs();
       const isQuiet = runnableMs - runnableMsBefore <= quietMsMax;
       // Lower the baseline if the process has shrunk, as when the kernel evicts pages of the executable. Otherwise the
       // shrinkage would hide an equal growth of the heap.
