@@ -53,6 +53,8 @@ async function attach(host: string, flags: string, name: string) {
   const pod = await lab.newPod();
   await sh(pod, "sysctl -w net.ipv4.conf.all.rp_filter=1");
   lab.start({ ...pod, host }, ...serving(name).split(" "));
+  // A port that is published before its server listens is listed as waiting until the host checks it again.
+  await soon(() => sh(pod, "ss -Hltn")).toContain(":80 ");
   return lab.attach(host, flags, pod);
 }
 
