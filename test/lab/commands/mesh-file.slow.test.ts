@@ -103,6 +103,16 @@ test("diff names the recorded connections that a revoked approval, a confinement
   );
 });
 
+test("diff names the recorded connections that a policy in the file would deny", async () => {
+  const diffWithOpenPort = async (port: number) => {
+    const policy = networkPolicy("default/web", { podSelector: {}, ingress: [{ ports: [{ port }] }] });
+    writeFileSync(pathOf("other.yaml"), JSON.stringify({ version: 1, policies: [policy] }));
+    return (await attempt(home, `diff -f ${pathOf("other.yaml")}`)).stdout;
+  };
+  expect(await diffWithOpenPort(81)).toMatch(/^ +h2 +\S*h1c1 +tcp\/80 .* policy_ingress: default\/web$/m);
+  expect(await diffWithOpenPort(80)).toContain("would not affect any");
+});
+
 test("an export has no setting that a host has only claimed, and no part of a silent host", async () => {
   const client = lab.client(vps);
   await client.call("PUT /v1/routes", { network: "192.168.77.0/24" });
