@@ -75,13 +75,13 @@ export class KnownNetworks {
   /**
    * Returns the networks of all drivers. It asks Docker only if the cache is empty, or lacks one of the names or ids in
    * `wanted`.
-   * @throws if Docker does not answer
+   * @throws DOCKER_REFUSED if Docker does not answer
    */
   async including(wanted: readonly string[]): Promise<readonly DockerNetwork[]> {
     const [latest] = await Promise.allSettled([this.#latest ?? this.read()]);
     const known = latest.status === "fulfilled" ? latest.value : undefined;
     const networks = known && wanted.every((key) => findNetwork(known, key)) ? known : await this.read();
-    if (networks === undefined) throw new Error("Docker did not list its networks");
+    if (networks === undefined) throw dockerRefusal("Docker did not list its networks. Check that docker ps works");
     return networks;
   }
 
