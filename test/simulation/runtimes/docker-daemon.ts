@@ -121,6 +121,8 @@ export class DockerDaemon extends DockerModel {
     if (before !== undefined) {
       const life = this.#lifeOf(before);
       if (command.kind === "exit") return this.#exit(before);
+      // `run` replaces the container in one step, so `brokenAlways` never sees its sidecars without a target.
+      if (command.kind === "run") for (const sidecar of this.#sidecarsOf(before)) this.#lifeOf(sidecar).isOwed = false;
       // A container that waits for its restart counts as running. To stop any other that is down does nothing.
       if (command.kind === "start" && life.isRestarting !== (starter === "policy")) return;
       if ((command.kind === "stop" || command.kind === "restart") && (before.pid !== undefined || life.isRestarting))
@@ -187,6 +189,12 @@ export class DockerDaemon extends DockerModel {
     if (sidecarOf === undefined) return false;
     const target = this.containers.get(sidecarOf);
     return target === undefined || this.#lacksTarget(target);
+  }
+
+  /** Returns the containers that share the container's network, directly or through another sidecar. */
+  #sidecarsOf({ name }: ModelContainer): readonly ModelContainer[] {
+    const direct = [...this.containers.values()].filter(({ sidecarOf }) => sidecarOf === name);
+    return direct.flatMap((sidecar) => [sidecar, ...this.#sidecarsOf(sidecar)]);
   }
 
   #addressesOf(container: ModelContainer): string {

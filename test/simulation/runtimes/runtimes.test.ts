@@ -18,6 +18,8 @@ test.each([
   ["a router launches although the row of an ended container cannot be written", 13],
   ["the rules of an egress port are removed if the port vanished while the router was down", 157],
   ["a container keeps its address if dockerd is killed in the middle of its start", 17],
+  ["a sidecar need not start if its target is re-created during the deferred starts", 455],
+  ["a request for the networks that a killed dockerd leaves unanswered is an expected failure", 725],
 ])("%s", async (_, seed) => {
   expect((await played(drawRuntimeScenario(seed))).violations).toEqual([]);
 });
