@@ -206,7 +206,7 @@ export const RecoveryKey = v.object({ fingerprint: about(publicKey, "The public 
 export const SuccessionView = v.object({
   warnings: about(
     v.array(v.string()),
-    "Hosts whose records exceeded a limit and were lost, and what to do about them.",
+    "What the user should check, such as hosts whose records exceeded a limit and were lost.",
   ),
 });
 export const NewRecoveryKey = v.object({ ...RecoveryKey.entries, ...SuccessionView.entries });

@@ -892,7 +892,7 @@ paths:
                   warnings:
                     type: array
                     items: {type: string}
-                    description: Hosts whose records exceeded a limit and were lost, and what to do about them.
+                    description: What the user should check, such as hosts whose records exceeded a limit and were lost.
                   changed: {type: boolean, description: False if nothing needed to change.}
                 required: [warnings, changed]
         default:
@@ -913,7 +913,7 @@ paths:
                   warnings:
                     type: array
                     items: {type: string}
-                    description: Hosts whose records exceeded a limit and were lost, and what to do about them.
+                    description: What the user should check, such as hosts whose records exceeded a limit and were lost.
                 required: [fingerprint, warnings]
         default:
           description: Failure, MESH_HAS_PASSWORD, NOT_A_MEMBER

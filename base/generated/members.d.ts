@@ -50,6 +50,7 @@ export namespace members {
         dismissed: boolean;
         name: string;
         at: number;
+        since: number;
         static encode(message: members.Admin.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
         static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): members.Admin & members.Admin.$Shape;
         static getTypeUrl(prefix?: string): string;
@@ -61,6 +62,7 @@ export namespace members {
             dismissed?: (boolean|null);
             name?: (string|null);
             at?: (number|null);
+            since?: (number|null);
             $unknowns?: Uint8Array[];
         }
         type $Shape = members.Admin.$Properties;

@@ -147,6 +147,7 @@ export const members = $root.members = (() => {
         Admin.prototype.dismissed = false;
         Admin.prototype.name = "";
         Admin.prototype.at = 0;
+        Admin.prototype.since = 0;
 
         Admin.encode = function (message, writer, _depth) {
             if (!writer)
@@ -163,6 +164,8 @@ export const members = $root.members = (() => {
                 writer.uint32(26).string(message.name);
             if (message.at != null && $Object.hasOwnProperty.call(message, "at") && message.at !== 0)
                 writer.uint32(32).uint32(message.at);
+            if (message.since != null && $Object.hasOwnProperty.call(message, "since") && !$Object.is(message.since, 0))
+                writer.uint32(41).double(message.since);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -230,6 +233,15 @@ export const members = $root.members = (() => {
                             message.at = value;
                         else
                             delete message.at;
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 1)
+                            break;
+                        if (!$Object.is(value = reader.double(), 0))
+                            message.since = value;
+                        else
+                            delete message.since;
                         continue;
                     }
                 }

@@ -4,7 +4,7 @@ import { neverExpires } from "../../api/defaults.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { Crypto } from "../../crypto/crypto.ts";
 import type { Identity } from "../../crypto/identity.ts";
-import { contentBytesMax } from "../../gossip/signed-record.ts";
+import { contentBytesMax, versionMax } from "../../gossip/signed-record.ts";
 import { clusterNameRefusal, mayBecomeNode, nodeKeyRefusal } from "./clusters.ts";
 import type { AdmissionRequest } from "./credentials.ts";
 import { adminForNotices, decidingAdmin } from "./deciding-admin.ts";
@@ -159,6 +159,7 @@ export class Admin {
     // If the mesh has had `adminsMax` admins, this host's appointment displaces one dismissal.
     const displaced = dismissals.filter(({ peer }) => !this.#membership.wasAdmin(peer));
     return doneWith([
+      ...this.#revivalWarnings(before),
       ...lossWarnings(omitted, this.#membership),
       ...absenceWarnings(this.#membership, succession),
       ...displaced.map(displacedAdminWarning),
@@ -486,6 +487,7 @@ export class Admin {
     const { mesh, present, seconds } = this.#context;
     if (recoveryKey?.key !== mesh.recoveryKey)
       return changeRefused("RECOVERY_PHRASE_WRONG", "this recovery phrase was replaced, or belongs to another mesh");
+    if (!this.#hasVersionsLeft) return versionsUsedUp;
     if (this.#membership.wasAdmin(this.#self) && this.#membership.standingOf(this.#self).state === "removed")
       return changeRefused(
         "NOT_AN_ADMIN",
@@ -497,13 +499,10 @@ export class Admin {
     const stranger = dismiss.find((peer) => !this.#membership.wasAdmin(peer));
     if (stranger)
       return changeRefused("NOT_AN_ADMIN", `cannot demote ${this.#membership.nameOf(stranger)}: it is not an admin`);
-    const wasDismissed = this.#membership.dismissals().has(this.#self);
+    const warnings = this.#revivalWarnings(this.#membership);
     this.#context.write(recoveryKey, [this.#ownAppointment()]);
-    // The dismissal deleted this host's invitations and floor, so older lists and admissions could now be replayed.
-    if (wasDismissed)
-      this.#sign([this.#invitationsWith(() => []), { kind: "floor", below: 1_000 * seconds, kept: new Set() }]);
     const dismissed = new Set(dismiss.filter((peer) => this.#membership.isAdmin(peer)));
-    if (dismissed.size === 0) return changeDone;
+    if (dismissed.size === 0) return doneWith(warnings);
     const succession = { self: this.#self, dismissed, present, seconds };
     const omitted = this.#inherit(this.#membership, successionOf(this.#membership, succession), succession);
     const cancelled = this.#membership.cancelledOfOthers(dismissed);
@@ -512,11 +511,29 @@ export class Admin {
     // This host's appointment is signed last, so that it is the newest record. If two admins dismiss each other on two
     // sides of a partition, the one that acted later then remains an admin.
     this.#context.write(recoveryKey, [...dismissals, this.#ownAppointment()]);
-    return doneWith([...lossWarnings(omitted, this.#membership), ...absenceWarnings(this.#membership, succession)]);
+    return doneWith([
+      ...warnings,
+      ...lossWarnings(omitted, this.#membership),
+      ...absenceWarnings(this.#membership, succession),
+    ]);
+  }
+
+  /** Warns a dismissed admin of its void shared values and address tokens, to which `since` does not apply. */
+  #revivalWarnings(before: Membership): readonly string[] {
+    if (!before.dismissals().has(this.#self)) return [];
+    return [
+      "this host was an admin before. Policies, approvals and address takeovers that were discarded when it was demoted can take effect again. Check the output of weave export and weave status ipam",
+    ];
   }
 
   get #mayAppointItself(): boolean {
-    return this.#context.password !== undefined && this.#membership.standingOf(this.#self).state === "member";
+    const isMember = this.#membership.standingOf(this.#self).state === "member";
+    return this.#context.password !== undefined && isMember && this.#hasVersionsLeft;
+  }
+
+  /** False if a thief of this dismissed admin's key has signed a version that leaves too little room above it. */
+  get #hasVersionsLeft(): boolean {
+    return this.#context.mesh.nextSince() <= versionMax / 2;
   }
 
   /** Whether this host can be appointed. Beyond `adminsMax`, a new appointment would displace the oldest. */
@@ -529,13 +546,11 @@ export class Admin {
   }
 
   #ownAppointment(known = this.#membership): MemberStatement {
-    const name = known.nameOf(this.#self) || this.#context.name;
-    return appointmentOf(
-      this.#self,
-      known.isMember(this.#self) ? name : known.freeNameFor(this.#self, name),
-      false,
-      this.#context.seconds,
-    );
+    const { mesh, seconds } = this.#context;
+    const wanted = known.nameOf(this.#self) || this.#context.name;
+    const name = known.isMember(this.#self) ? wanted : known.freeNameFor(this.#self, wanted);
+    const since = mesh.nextSince();
+    return { ...appointmentOf(this.#self, name, false, seconds), ...(since > 0 && { since }) };
   }
 
   #invitationsWith(change: InvitationsChange, cancelled: readonly Invitation[] = []): InvitationsStatement {
@@ -565,6 +580,10 @@ export class Admin {
 const noPlace = changeRefused(
   "ADMIN_FULL",
   `the mesh has reached its lifetime limit of ${adminsMax} admins; run the command on an existing admin`,
+);
+const versionsUsedUp = changeRefused(
+  "NOT_AN_ADMIN",
+  "this host's key has signed a record with an impossible date, so the key may have been stolen; run weave reset and rejoin the mesh first",
 );
 const tooManyNetworks = changeRefused(
   "API_REQUEST_INVALID",

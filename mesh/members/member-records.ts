@@ -6,7 +6,7 @@
  *
  * A received dismissal of an admin takes effect only after `settleMs`, because it voids all that this admin signed.
  * Meanwhile the records that its successor signed in their place arrive, so no host loses its membership or a policy
- * even for a moment.
+ * even for a moment. A host that has missed the dismissal treats the admin's next appointment in the same way.
  */
 
 import { latin1Decode, utf8Encode } from "../../base/bytes.ts";
@@ -34,8 +34,8 @@ import {
   adminKeyOf,
   decodeStatement,
   encodeStatement,
+  firstValidVersion,
   type Invitation,
-  isDismissal,
   type MemberStatement,
   membersKind,
   membersKindName,
@@ -63,6 +63,8 @@ interface Dismissal {
 
 export const recoveryKeyKey = "members/recovery-key";
 const previousKeyKey = "members/previous-recovery-key";
+/** The highest version that this host had used when it was last dismissed. The dismissal deletes the records themselves. */
+const voidVersionKey = "members/void-version";
 const successorKeyOf = (recoveryKey: PeerKey) => `members/successor-of/${recoveryKey}`;
 /** The time that is allowed for all records that were signed together to arrive. */
 export const settleMs: Millis = 3_000;
@@ -100,6 +102,7 @@ export class MemberRecords {
   readonly records: RecordSet<MemberStatement>;
   readonly membership: Membership;
   readonly #crypto: Crypto;
+  readonly #self: PeerKey;
   /** The highest version that each author used. */
   readonly #versions = new Map<PeerKey, number>();
   /** For each admin, the newest dismissal that was received but has not taken effect yet. */
@@ -107,6 +110,7 @@ export class MemberRecords {
 
   constructor(deps: MembersDeps, identity: Identity, recoveryKey: PeerKey) {
     this.#crypto = deps.crypto;
+    this.#self = identity.key;
     this.recoveryKey = recoveryKey;
     this.membership = new Membership(deps.crypto, recoveryKey);
     this.records = new RecordSet(membersKind(recoveryKey), { ...deps, identity }, keyBytes(recoveryKey));
@@ -115,6 +119,8 @@ export class MemberRecords {
     this.records.setTime(versionMax);
     this.membership.update(this.records.records());
     for (const record of this.records.records()) this.#noteVersion(record);
+    const voidVersion = deps.durable.get(voidVersionKey);
+    if (voidVersion) this.#noteVersion({ author: this.#self, version: Number(latin1Decode(voidVersion)) || 0 });
   }
 
   /** Creates an empty set of records for `recoveryKey`. The stored records are ignored: they belong to another key. */
@@ -157,10 +163,21 @@ export class MemberRecords {
     return this.#merge(encodeRecords(due.map(([, { record }]) => record)));
   }
 
+  /**
+   * Returns the field `since` for this host's next appointment. After a dismissal, it does not depend on the clock: a
+   * disk that is restored from that time must arrive at the same value, or it would void all that was signed afterwards.
+   */
+  nextSince(): number {
+    const [appointment] = this.records.at(adminKeyOf(this.#self));
+    if (!appointment || this.membership.isAdmin(this.#self)) return this.membership.firstValidVersionOf(this.#self);
+    return Math.max(appointment.version, (this.#versions.get(this.#self) ?? 0) + 1);
+  }
+
   /** Signs statements and adds them. */
   write(unixMs: number, signer: Identity, statements: readonly MemberStatement[]): RecordChanges<MemberStatement> {
     const domain = { kind: membersKindName, context: keyBytes(this.recoveryKey) };
-    const first = Math.max(Math.floor(unixMs), (this.#versions.get(signer.key) ?? 0) + 1);
+    const since = this.membership.isAdmin(signer.key) ? this.membership.firstValidVersionOf(signer.key) : 0;
+    const first = Math.max(Math.floor(unixMs), (this.#versions.get(signer.key) ?? 0) + 1, since);
     const records = statements.map((statement, i) =>
       signRecord(this.#crypto, signer, domain, { epoch: 0, version: first + i, content: encodeStatement(statement) }),
     );
@@ -180,6 +197,12 @@ export class MemberRecords {
     const isAdmission = statement?.kind === "host" || (statement?.kind === "admin" && !statement.dismissed);
     if (!isAdmission || statement.peer !== peer) return false;
     return isSigned(this.#crypto, { kind: membersKindName, context: keyBytes(this.recoveryKey) }, record);
+  }
+
+  /** Whether a dismissal of its author has voided the encoded record. Its signature is not checked. */
+  isVoid(bytes: Uint8Array): boolean {
+    const first = this.membership.firstValidVersionOf(authorOf(bytes));
+    return first > 0 && (openRecord(this.#crypto, bytes)?.version ?? 0) < first;
   }
 
   /** Whether the payload has a record that this host lacks or has in an older version. Signatures are not checked. */
@@ -224,23 +247,27 @@ export class MemberRecords {
     return changes;
   }
 
-  /** Deletes the statements of admins that `merged` dismisses. Returns the net changes, to be stored in one write. */
+  /** Deletes the statements that the dismissals in `merged` void. Returns the net changes, to be stored in one write. */
   #dropDismissed(merged: RecordChanges<MemberStatement>): RecordChanges<MemberStatement> {
-    if (!merged.added.some(({ value }) => isDismissal(value))) return merged;
+    if (!merged.added.some(({ value }) => value.kind === "admin" && firstValidVersion(value) > 0)) return merged;
     const net = new RecordChangeLog<MemberRecord>(membersKindName);
     for (const { added, removed } of [merged, this.records.reviewAuthors()]) {
       for (const record of removed) net.remove(record);
       for (const record of added) net.add(record);
     }
-    return { ...merged, ...net.finished(), refused: merged.refused };
+    const { writes, ...changes } = net.finished();
+    const isOwnVoid = changes.removed.some(({ author }) => author === this.#self);
+    const voidVersion = { key: voidVersionKey, value: utf8Encode(String(this.#versions.get(this.#self))) };
+    return { ...changes, writes: isOwnVoid ? [...writes, voidVersion] : writes, refused: merged.refused };
   }
 
   #isDelayed(now: Millis, bytes: Uint8Array): boolean {
     const record = authorOf(bytes) === this.recoveryKey && openRecord(this.#crypto, bytes);
     if (!record) return false;
     const statement = decodeStatement(record.content);
-    if (!statement.ok || statement.value.kind !== "admin" || !statement.value.dismissed) return false;
+    if (!statement.ok || statement.value.kind !== "admin") return false;
     const { peer } = statement.value;
+    if (firstValidVersion(statement.value) <= this.membership.firstValidVersionOf(peer)) return false;
     const [known] = this.records.at(adminKeyOf(peer));
     const delayed = this.#dismissals.get(peer);
     if (!this.membership.isAdmin(peer) || !known || known.version >= record.version) return false;

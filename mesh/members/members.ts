@@ -697,10 +697,11 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   #noticed({ added, removed, writes }: RecordChanges<MemberStatement>): void {
     if (!this.#mesh || writes.length === 0) return;
     this.#outputs.push({ kind: "persist", writes });
-    for (const { author, value } of removed) {
+    for (const { author, value, version } of removed) {
       if (value.kind !== "host" || this.wasMember(value.peer)) continue;
       this.#events.forget(value.peer);
-      if (this.isAdmin(author) && !value.ejected && !value.left) this.#missedDepartures.add(value.peer);
+      const isBelowFloor = this.isAdmin(author) && version >= this.#mesh.membership.firstValidVersionOf(author);
+      if (isBelowFloor && !value.ejected && !value.left) this.#missedDepartures.add(value.peer);
     }
     if ([...added, ...removed].some(({ value }) => value.kind !== "invitations"))
       this.#membersChanged(this.#mesh, added);

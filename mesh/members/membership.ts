@@ -18,6 +18,7 @@ import {
   type AdminStatement,
   clusterKeysMax,
   endsWithUse,
+  firstValidVersion,
   type HostStatement,
   type Invitation,
   type InvitationsStatement,
@@ -115,6 +116,12 @@ export class Membership {
     return this.#appointments.has(peer);
   }
 
+  /** Returns the lowest version of the host's statements that counts. It is 0 unless the host was ever dismissed. */
+  firstValidVersionOf(peer: PeerKey): number {
+    const appointment = this.#appointments.get(peer);
+    return appointment ? firstValidVersion(appointment.value) : 0;
+  }
+
   isMember(peer: PeerKey): boolean {
     const { state } = this.standingOf(peer);
     return state === "admin" || state === "member";
@@ -163,7 +170,7 @@ export class Membership {
   /** Whether the statement only renames or confines a host, and the admission on which it rests is void. */
   hasLostBasis({ basis }: HostStatement): boolean {
     if (!basis) return false;
-    if (!this.isAdmin(basis.author)) return true;
+    if (!this.isAdmin(basis.author) || basis.version < this.firstValidVersionOf(basis.author)) return true;
     return [...this.#floors.values()].some(
       ({ author, value }) => author === basis.author && voids(value, basis.version),
     );

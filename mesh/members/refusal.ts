@@ -5,6 +5,7 @@ import { authorOf, decodeRecords, encodeRecords } from "../../gossip/signed-reco
 import { mayBecomeNode } from "./clusters.ts";
 import { decodeCredentials, encodeCredentials } from "./credentials.ts";
 import type { MemberRecords } from "./member-records.ts";
+import { firstValidVersion } from "./statement.ts";
 
 /** A refusal must fit into a handshake frame (mesh/wire.ts). A floor of this size keeps about 500 statements. */
 const floorBytesMax = 4_200;
@@ -63,9 +64,10 @@ export function refusalProof(mesh: MemberRecords, peer: PeerKey, credentials: Ui
   const floor = mesh.floorAgainst(peer, shown);
   const floors = floor && floor.bytes.length <= floorBytesMax ? [floor] : [];
   const signers = new Set(decodeRecords(shown)?.map(authorOf));
+  // The appointment of an admin that was dismissed before proves that dismissal.
   const dismissals = membership
     .appointments()
-    .filter(({ value }) => value.dismissed && (value.peer === peer || signers.has(value.peer)));
+    .filter(({ value }) => firstValidVersion(value) > 0 && (value.peer === peer || signers.has(value.peer)));
   const records = membership.isMember(peer)
     ? []
     : [...new Set([...membership.standingOf(peer).proof, ...dismissals, ...floors])];
@@ -74,12 +76,9 @@ export function refusalProof(mesh: MemberRecords, peer: PeerKey, credentials: Ui
 }
 
 /**
- * Removes the records of dismissed admins from the records in a peer's credentials. They are never stored, so the peer
- * must not wait for them to be merged.
+ * Removes the records that a dismissal has voided from the records in a peer's credentials. They are never stored, so
+ * the peer must not wait for them to be merged.
  */
-export function withoutDismissed({ membership }: MemberRecords, records: Uint8Array): Uint8Array {
-  const isDismissed = (author: PeerKey) => membership.wasAdmin(author) && !membership.isAdmin(author);
-  return encodeRecords(
-    (decodeRecords(records) ?? []).flatMap((bytes) => (isDismissed(authorOf(bytes)) ? [] : { bytes })),
-  );
+export function withoutDismissed(mesh: MemberRecords, records: Uint8Array): Uint8Array {
+  return encodeRecords((decodeRecords(records) ?? []).flatMap((bytes) => (mesh.isVoid(bytes) ? [] : { bytes })));
 }

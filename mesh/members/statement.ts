@@ -81,8 +81,9 @@ export function membersKind(recoveryKey: PeerKey): RecordKind<MemberStatement> {
       return ok({ key: statementKey(author, statement.value, version), value: statement.value });
     },
     // A dismissed admin keeps its key and chooses its own dates, so none of its statements are stored.
-    mayWrite: ({ author }, set) =>
-      author === recoveryKey || set.at(adminKeyOf(author)).some(({ value }) => !isDismissal(value)),
+    mayWrite: ({ author, version }, set) =>
+      author === recoveryKey ||
+      set.at(adminKeyOf(author)).some(({ value }) => value.kind === "admin" && version >= firstValidVersion(value)),
     rivalsMax: 1,
     covering: floorCovering(),
     limit({ author, value }) {
@@ -101,8 +102,12 @@ function maySign(isRecoveryKey: boolean, statement: MemberStatement): boolean {
   return statement.kind === "admin" || (statement.kind === "host" && !statement.ejected && !statement.left);
 }
 
-export function isDismissal(statement: MemberStatement): boolean {
-  return statement.kind === "admin" && statement.dismissed;
+/**
+ * Returns the lowest version of the admin's statements that counts, or infinity if it is dismissed. A dismissal voids
+ * the earlier statements for good, because other hosts may still have them when the admin is appointed again.
+ */
+export function firstValidVersion({ dismissed, since = 0 }: AdminStatement): number {
+  return dismissed ? Number.POSITIVE_INFINITY : since;
 }
 
 export function appointmentOf(peer: PeerKey, name: string, dismissed: boolean, at: number): AdminStatement {
@@ -219,7 +224,12 @@ const invitations = listField(
 const versionField = v.pipe(numberIn(0, versionMax), v.integer());
 const statements = {
   admin: v.pipe(
-    caseOf("admin", { ...aboutHost, dismissed: v.boolean() }),
+    caseOf("admin", {
+      ...aboutHost,
+      dismissed: v.boolean(),
+      /** For an admin that was dismissed before: its statements with a lower version are void. */
+      since: unlessDefault(versionField),
+    }),
     v.transform(({ key, ...others }) => ({ peer: key, ...others })),
   ),
   host: v.pipe(

@@ -4,7 +4,7 @@ import { type RecordVersionView, recordSets } from "../../api/barrier.ts";
 import { apiError } from "../../api/error.ts";
 import type { PeerKey } from "../../base/host-id.ts";
 import type { RecordVersion } from "../../gossip/record-set.ts";
-import { invitationsKeyOf, isAboutHost } from "../../mesh/members/statement.ts";
+import { firstValidVersion, invitationsKeyOf, isAboutHost } from "../../mesh/members/statement.ts";
 import type { RouterCore } from "../core.ts";
 
 /**
@@ -70,7 +70,7 @@ export class RecordVersions {
     const ephemeral: RecordVersion[] = [];
     for (const record of members.records?.records() ?? []) {
       const { value, author } = record;
-      if (value.kind === "admin" && (value.dismissed || withAppointments)) lasting.push(record);
+      if (value.kind === "admin" && (firstValidVersion(value) > 0 || withAppointments)) lasting.push(record);
       if (value.kind !== "host" || !(value.ejected || value.revision > 0) || !members.isAdmin(author)) continue;
       (value.terms.ephemeralSeconds === undefined ? lasting : ephemeral).push(record);
     }

@@ -84,7 +84,7 @@ export const harmless: Readonly<Record<string, Readonly<Record<string, string>>>
   "mesh/members/member-records.ts": {
     '#isDelayed: statement.value.kind !== "admin" -> false': narrows,
     "#isDelayed: !this.membership.isAdmin(peer) -> false":
-      "A second dismissal of a dismissed admin would wait, but the first one holds meanwhile.",
+      "No record raises the first valid version of a dismissed admin, and any other host has no record.",
     "#isDelayed: !known -> false": "An admin has a record.",
     "admitsDirectly: openRecord(this.#crypto, bytes) -> true":
       "Without a record the statement cannot be read, which has the same result.",

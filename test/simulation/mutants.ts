@@ -902,7 +902,7 @@ export const mutants: readonly Mutant[] = [
     story: "generated attacks",
     violation: "shows another membership",
     file: "mesh/members/statement.ts",
-    find: "!isDismissal(value)",
+    find: "version >= firstValidVersion(value)",
     replace: "true",
   },
   {

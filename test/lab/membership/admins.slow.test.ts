@@ -94,3 +94,20 @@ test("a host cannot escape its ejection by taking the name of another one", asyn
   await weave("h3", "host", "rm", "h5");
   await expectStates(["h3"], "h3 admin, h2 member, h4 member, h1 removed, h5 removed");
 });
+
+test("a demoted admin that is promoted again does not remove a host that its successor has readmitted", async () => {
+  phrase = (await lab.ok("h3", "cat", "/var/lib/weave/recovery-phrase")).trim();
+  expect(await withPhrase("h2", "admin add")).toMatchObject({ status: 0 });
+  await weave("h2", "host", "rm", "h4");
+  expect(await withPhrase("h3", "admin rm h2")).toMatchObject({ status: 0 });
+  await weave("h3", "host", "readmit", "h4");
+  await until(async () => !(await statusOf("h4")).router.excluded, { what: "h4 to learn of its readmission" });
+  await expectStates(["h2", "h3", "h4"], "h3 admin, h2 member, h4 member, h1 removed, h5 removed");
+
+  expect(await withPhrase("h2", "admin add")).toMatchObject({
+    status: 0,
+    stderr: expect.stringContaining("this host was an admin before"),
+  });
+  await expectStates(["h2", "h3", "h4"], "h2 admin, h3 admin, h4 member, h1 removed, h5 removed");
+  await expectWorking("h3", "h4");
+});
