@@ -46,7 +46,9 @@ export class History {
   readonly tampered = new Set<SimHost>();
   /** The ejections that their admin has not undone, as host and admin. The key is `HOST by ADMIN`. */
   readonly ejections = new Map<string, readonly [SimHost, SimHost]>();
-  /** Entries of `ejections` that the admin lost with its disk, perhaps before any other host had them. */
+  /** The admins that were dismissed, whether or not they know it. */
+  readonly #dismissed = new Set<SimHost>();
+  /** Entries of `ejections` that the admin lost with its disk or its dismissal, perhaps before any other host had them. */
   readonly forgotten = new Set<readonly [SimHost, SimHost]>();
   /** An admin, or an attacker with an admin's key, tried to eject these hosts, so their membership is not promised. */
   readonly accused = new Set<SimHost>();
@@ -103,14 +105,25 @@ export class History {
     const members = world.hosts.filter(({ key }) => on.members.isMember(key));
     const outcasts = world.hosts.filter(({ key }) => on.members.whyRefuse(key, none) === "removed");
     if (dismiss.length > 0 && on.members.isMember(this.attacker.accomplice)) this.isAccompliceKept = true;
+    // A dismissal loses a cancellation that has reached neither the successor nor the issuer (decision 0036).
+    const lost = this.tickets.filter(
+      ({ key, issuer, cancelledBy: by }) =>
+        by && by !== issuer && dismiss.includes(by) && ![on, issuer].some((host) => knowsCancellation(host, key)),
+    );
+    const wasDismissed = on.members.dismissals().has(on.key);
     const body = { kind: "recover", recoveryKey: this.recoveryKey, dismiss: dismiss.map(({ key }) => key) } as const;
     const reply = on.request(world.nowMs, body);
     world.log(`${on.name} recovers, dismisses ${names(dismiss)}: ${reply}`);
     this.pardoned.add(on);
     this.appointed.add(on);
+    if (reply === "done") this.#dismissed.delete(on);
+    // The commands of its earlier term hold only as far as a successor has adopted them.
+    if (reply === "done" && wasDismissed) this.#forgetNotes(on);
     if (reply === "done" && dismiss.length > 0) {
+      for (const host of dismiss) this.#dismissed.add(host);
       this.vouched.set(on, new Set(members));
       this.outcasts.set(on, new Set(outcasts));
+      for (const ticket of lost) ticket.cancelledBy = undefined;
     }
   }
 
@@ -296,6 +309,7 @@ export class History {
     this.vouched.delete(admin);
     this.outcasts.delete(admin);
     this.confinements = this.confinements.filter((confinement) => confinement.admin !== admin);
+    for (const entry of this.ejections.values()) if (entry[1] === admin) this.forgotten.add(entry);
   }
 
   #cancel(admin: SimHost): void {
@@ -303,7 +317,7 @@ export class History {
     const ticket = pick(this.world.random, this.tickets);
     const reply = admin.request(this.world.nowMs, { kind: "cancel-invitation", invitation: ticket.key });
     if (reply !== "done") return;
-    ticket.cancelledBy = admin;
+    if (admin === ticket.issuer || !this.#dismissed.has(admin)) ticket.cancelledBy = admin;
     this.world.log(`${admin.name} cancels the token of ${names(ticket.joiners)}`);
   }
 
@@ -331,7 +345,6 @@ export class History {
       host.restart(copy);
       host.setTime(world.nowMs);
       this.#forgetNotes(host);
-      for (const entry of this.ejections.values()) if (entry[1] === host) this.forgotten.add(entry);
       for (const ticket of this.tickets) if (ticket.cancelledBy === host) ticket.cancelledBy = undefined;
       if (host.clockOffMs !== 0) this.unreliable.add(host);
       for (const ticket of this.tickets)
@@ -354,4 +367,10 @@ export class History {
 
 function names(hosts: readonly SimHost[]): string {
   return hosts.map(({ name }) => name).join(" ") || "none";
+}
+
+function knowsCancellation({ members }: SimHost, invitation: Ticket["key"]): boolean {
+  return [...(members.records?.records() ?? [])].some(
+    ({ value }) => value.kind === "invitations" && value.cancelled.some(({ key }) => key === invitation),
+  );
 }
