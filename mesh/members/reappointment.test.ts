@@ -96,7 +96,7 @@ test("earlier records stay void through further appointments, and new ones count
   expect(second.states()).toEqual(["h1 admin", "h3 member", "office admin"]);
 });
 
-test("records that were signed with a clock that ran ahead stay void, also after a restart", () => {
+test("records with a timestamp in the future stay void, even after a restart", () => {
   const [first, second, member] = withTwoAdmins();
   first.launch({}, unixMs + 3_600_000);
   first.request(ejection(member));
