@@ -137,6 +137,8 @@ export class MemberRecords {
       { key: recoveryKeyKey, value: utf8Encode(this.recoveryKey) },
       { key: previousKeyKey, value: before && utf8Encode(before.recoveryKey) },
       ...(before ? [{ key: successorKeyOf(before.recoveryKey), value: utf8Encode(this.recoveryKey) }] : []),
+      // Versions start again under a new key.
+      ...(before ? [{ key: voidVersionKey, value: undefined }] : []),
       ...changes.finished().writes,
     ];
   }

@@ -135,6 +135,19 @@ test("a dismissed admin whose key has signed the highest version is not appointe
   expect(first.states()).toEqual(["h1 member", "h2 admin", "h3 member"]);
 });
 
+test("the versions that a dismissed admin has used do not count under a new recovery key", () => {
+  const [first, second, member] = withTwoAdmins();
+  first.launch({}, versionMax);
+  first.request({ kind: "rename", peer: member.key, name: "last" });
+  second.request({ kind: "recover", recoveryKey, dismiss: [first.key] });
+  settle([second, first, member]);
+  first.launch();
+  expect(first.request({ kind: "replace-key", recoveryKey: newKey })).toBe("done");
+  first.launch();
+  expect(first.request(ejection(member))).toBe("done");
+  expect(first.states()).toEqual(["h1 admin", "h2 member", "h3 removed"]);
+});
+
 test("a dismissed admin that appoints itself again with the password revives no ejection either", () => {
   const [first, second, member] = [1, 2, 3].map((number) => new Host(number, { password })) as [Host, Host, Host];
   settle([first, second, member]);
