@@ -293,7 +293,7 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     if (input.kind === "peers") this.#present = input.present;
     const isOther = (admin: PeerKey) => admin !== this.#self;
     this.#admissionPause.update(now, this.admins().filter(isOther).length, this.#reachableAdmins().filter(isOther));
-    if (this.#mesh && this.#mesh.wakeAt() <= now) this.#applyDismissals(this.#mesh);
+    if (this.#mesh && this.#mesh.wakeAt() <= now) this.#addRecords((mesh) => mesh.wake(now));
     if (this.#next && this.#next.decidesAt <= now) this.#decideAbout(this.#next);
     switch (input.kind) {
       case "wake":
@@ -517,17 +517,23 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
     return changeDone;
   }
 
-  /** Lets the due dismissals take effect. A token that this admin knew as cancelled must not become valid by that. */
-  #applyDismissals(mesh: MemberRecords): void {
-    const wereOpen = new Set(mesh.membership.invitations().map(({ key }) => key));
-    this.#noticed(mesh.wake(this.#now));
-    const revived = mesh.membership.invitations().filter(({ key }) => !wereOpen.has(key));
-    if (this.isAdmin(this.#self)) this.#createAdmin(mesh).withdrawOwn(revived);
-  }
-
   #merge(payload: Uint8Array): void {
     this.#next?.merge(this.#now, payload);
-    if (this.#mesh) this.#noticed(this.#mesh.merge(this.#now, payload));
+    this.#addRecords((mesh) => mesh.merge(this.#now, payload));
+  }
+
+  /**
+   * Adds other hosts' records with `add`. They can remove another admin's cancellation of a token that this admin has
+   * issued: a dismissal deletes it, and that admin's list from a later term omits it. This admin then withdraws the token.
+   */
+  #addRecords(add: (mesh: MemberRecords) => RecordChanges<MemberStatement>): void {
+    const mesh = this.#mesh;
+    if (!mesh) return;
+    const others = new Set(this.admins().filter((admin) => admin !== this.#self));
+    const cancelled = new Set(mesh.membership.cancelledOfOthers(others).map(({ key }) => key));
+    this.#noticed(add(mesh));
+    if (cancelled.size > 0 && this.isAdmin(this.#self))
+      this.#createAdmin(mesh).withdrawOwn(mesh.membership.invitations().filter(({ key }) => cancelled.has(key)));
   }
 
   #credentialsShown(peer: NamedPeer, credentials: Uint8Array): void {

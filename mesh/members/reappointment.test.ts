@@ -148,6 +148,21 @@ test("the versions that a dismissed admin has used do not count under a new reco
   expect(first.states()).toEqual(["h1 admin", "h2 member", "h3 removed"]);
 });
 
+test("a cancelled token stays cancelled on its issuer, which missed both the dismissal and the next appointment", () => {
+  const [issuer, second, successor] = withTwoAdmins();
+  const { invitation } = issuer.members.status().invitations[0]!;
+  expect(second.request({ kind: "cancel-invitation", invitation })).toBe("done");
+  issuer.exchange(second);
+  successor.request({ kind: "recover", recoveryKey, dismiss: [second.key] });
+  settle([second, successor]);
+  expect(second.members.isAdmin(second.key)).toBe(false);
+  expect(second.request({ kind: "recover", recoveryKey, dismiss: [] })).toBe("done");
+  inviteOn(second, 1, {});
+  settle([issuer, second, successor]);
+  for (const host of [issuer, second, successor])
+    expect(host.members.status().invitations.map(({ issuer }) => issuer)).toEqual([second.key]);
+});
+
 test("a dismissed admin that appoints itself again with the password revives no ejection either", () => {
   const [first, second, member] = [1, 2, 3].map((number) => new Host(number, { password })) as [Host, Host, Host];
   settle([first, second, member]);
