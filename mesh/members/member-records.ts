@@ -138,7 +138,7 @@ export class MemberRecords {
       { key: previousKeyKey, value: before && utf8Encode(before.recoveryKey) },
       ...(before ? [{ key: successorKeyOf(before.recoveryKey), value: utf8Encode(this.recoveryKey) }] : []),
       // Versions start again under a new key.
-      ...(before ? [{ key: voidVersionKey, value: undefined }] : []),
+      { key: voidVersionKey, value: undefined },
       ...changes.finished().writes,
     ];
   }
