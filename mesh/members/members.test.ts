@@ -665,3 +665,23 @@ test("an admin whose clock is days ahead cancels the invitation of another one",
   first.exchange(second);
   expect(new Host(9, { join }).meet(first)[1]).toBe("invitation-invalid");
 });
+
+test("a restored admin keeps its newer invitations when another admin forgets the cancellation of an expired one", () => {
+  const [issuer, other] = withTwoAdmins();
+  const { invitation } = issuer.members.status().invitations[0]!;
+  expect(other.request({ kind: "cancel-invitation", invitation })).toBe("done");
+  issuer.exchange(other);
+  const backup = new Map(issuer.disk);
+  for (const host of [issuer, other]) host.launch({}, unixMs + 2 * dayMs);
+  invite(issuer, 1, new Uint8Array(16).fill(8));
+  other.exchange(issuer);
+  other.sent = [];
+  invite(other, 1, new Uint8Array(16).fill(9));
+
+  issuer.disk = backup;
+  issuer.launch({}, unixMs + 2 * dayMs + 1_000);
+  for (const output of other.sent)
+    if (output.kind === "publish") issuer.take(issuer.members.step(0, { kind: "merge", payload: output.payload }));
+  settle([issuer, other]);
+  expect(other.members.status().invitations).toHaveLength(2);
+});

@@ -1,7 +1,8 @@
 /**
  * Membership as a state machine without I/O: it founds a mesh or joins one, admits hosts with an invitation, ejects
  * hosts, and keeps the records that all hosts share (statement.ts). Other state machines ask it whether a peer is a
- * member, and never how the peer became a member. Cost: O(records) when admins change, otherwise O(admins).
+ * member, and never how the peer became a member. Cost: O(records) when admins change, otherwise O(admins). On an
+ * admin, a merge also costs O(cancelled invitations).
  */
 
 import { assert } from "../../base/assert.ts";
@@ -523,17 +524,25 @@ export class Members implements Machine<MembersInput, MembersOutput, MembersStat
   }
 
   /**
-   * Adds other hosts' records with `add`. They can remove another admin's cancellation of a token that this admin has
-   * issued: a dismissal deletes it, and that admin's list from a later term omits it. This admin then withdraws the token.
+   * Adds received records with `add`, and withdraws this admin's tokens that would become valid again. A cancellation
+   * disappears when its author is dismissed, or when a list from the author's next term replaces it.
    */
   #addRecords(add: (mesh: MemberRecords) => RecordChanges<MemberStatement>): void {
     const mesh = this.#mesh;
     if (!mesh) return;
-    const others = new Set(this.admins().filter((admin) => admin !== this.#self));
-    const cancelled = new Set(mesh.membership.cancelledOfOthers(others).map(({ key }) => key));
+    const cancelled = this.#cancelledByOthers(mesh);
     this.#noticed(add(mesh));
     if (cancelled.size > 0 && this.isAdmin(this.#self))
       this.#createAdmin(mesh).withdrawOwn(mesh.membership.invitations().filter(({ key }) => cancelled.has(key)));
+  }
+
+  /** Returns the keys of this admin's unexpired invitations that other admins have cancelled. */
+  #cancelledByOthers({ membership }: MemberRecords): ReadonlySet<PeerKey> {
+    if (!this.isAdmin(this.#self)) return new Set();
+    const cancelled = membership.cancelledOfOthers(new Set(this.admins().filter((admin) => admin !== this.#self)));
+    // Admins forget the cancellations of expired invitations. If that made a restored admin sign its old list again, the
+    // list would replace its newer one.
+    return new Set(cancelled.filter(({ expires }) => expires > this.#seconds()).map(({ key }) => key));
   }
 
   #credentialsShown(peer: NamedPeer, credentials: Uint8Array): void {
