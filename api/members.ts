@@ -193,7 +193,7 @@ export const RecoverRequest = v.object({
     ),
   ),
   dismiss: v.optional(
-    about(requestListOf(peer), "Admins to demote. Their admissions, removals and policies remain in effect."),
+    about(requestListOf(peer), "Admins to demote. Their changes remain in effect if this host has received them."),
     [],
   ),
 });

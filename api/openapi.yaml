@@ -878,7 +878,7 @@ paths:
                   type: array
                   items: {type: string, minLength: 1, maxLength: 4096, description: "A host name, ID or key."}
                   maxItems: 1000
-                  description: Admins to demote. Their admissions, removals and policies remain in effect.
+                  description: Admins to demote. Their changes remain in effect if this host has received them.
                   default: []
               required: []
       responses:

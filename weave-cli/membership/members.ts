@@ -260,12 +260,12 @@ function tokenNotes(before: MembersView, after: MembersView): readonly string[] 
   return [...nodes, ...invitations];
 }
 
-export const reviewAdvice = `All admissions, removals and policies remain in effect. If an attacker had admin rights, review them:
+export const reviewAdvice = `Admissions, removals and policies remain in effect only if this host had received them. Review them, especially if an attacker had admin rights:
   weave host ls      fix with weave host rm and weave host readmit
   weave invite ls    fix with weave invite rm
   weave policy ls    fix with weave apply and weave policy rm`;
 
-export const reviewAdviceAfterRotation = `Open invitations are no longer valid. All admissions, removals and policies remain in effect. If an attacker had admin rights, review them:
+export const reviewAdviceAfterRotation = `Open invitations are no longer valid. Admissions, removals and policies remain in effect only if this host had received them. Review them, especially if an attacker had admin rights:
   weave host ls      fix with weave host rm and weave host readmit
   weave policy ls    fix with weave apply and weave policy rm`;
 
