@@ -8,7 +8,7 @@ export const hasHistory = git("rev-parse", "--is-shallow-repository") === "false
 /**
  * The tag of the newest release before HEAD, so that no release is compared with itself. Without one, the baseline of the
  * formats: the last commit that changed this file. So until the first tag, a commit that breaks a format also edits this file.
- * The baseline is the candidate for the first release, 0.3.0, with its stable core and feature level 1.
+ * The baseline is the release candidate of 0.3.0, the first release, with its stable core and feature level 1.
  */
 export function previousRelease(): string {
   const tags = git("tag", "--merged=HEAD", "--no-contains=HEAD", "--sort=-version:refname").split("\n");
